@@ -33,7 +33,7 @@ func (l *problemList) addZones(n *NodeStatus) {
 	l.addConflicts(n)
 	l.addUnconfirmedChanges(n)
 	l.addOutdatedMNAMEs(n)
-	l.addIncompleteName(n)
+	l.addFrozenName(n)
 	for _, f := range n.ReverseErrors {
 		l.add(codePTROutdated, Problem{
 			Zone: f.Zone,

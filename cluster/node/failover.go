@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/consensus/peerconn"
@@ -38,6 +39,8 @@ func (n *Node) newNameKeeper() *failover.NameKeeper {
 		Works:       n.raft.memberWorks,
 		Propose:     n.proposer.Propose,
 		Jobs:        n.settings.Jobs,
+
+		LacksAddresses: func() bool { return slices.ContainsFunc(n.raft.memberIDs(), n.directory.IsPod) },
 	}
 }
 

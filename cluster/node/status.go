@@ -145,8 +145,8 @@ func (sr *statusReporter) addWorkers(st *monitor.NodeStatus) {
 
 	st.Alerts = sr.alerts.Status()
 
-	if name := sr.nameKeeper.AnyName(); name != "" && slices.ContainsFunc(sr.raft.memberIDs(), sr.directory.IsPod) {
-		st.IncompleteName = name.String()
+	if name := sr.nameKeeper.FrozenName(); name != "" {
+		st.FrozenName = name.String()
 	}
 }
 

@@ -128,8 +128,8 @@ type NodeStatus struct {
 	PublicAddrs []string `json:"public_addrs,omitempty"` // at which clients query it; also known for most unreachable nodes
 	// HasOnlyPodAddress means that it runs in a pod of the Helm chart, whose values give it no public address.
 	HasOnlyPodAddress bool `json:"only_pod_address,omitempty"`
-	// IncompleteName is a name that follows the nodes, although some have only the address of a pod. The leader reports it.
-	IncompleteName string `json:"incomplete_name,omitempty"`
+	// FrozenName is a name that cannot follow the nodes, since some have only the address of a pod. The leader reports it.
+	FrozenName string `json:"frozen_name,omitempty"`
 	// SilentPorts contains the public addresses of other nodes that no longer answer its queries, by node ID.
 	SilentPorts map[string][]string `json:"silent_ports,omitempty"`
 	// Links contains the connections of a voter to the other voters, only in the status of the whole cluster.

@@ -148,11 +148,11 @@ func (k *kubernetes) restoreDeletedNamespace(client *serviceClient) {
 // giveAddresses checks that clients get the public addresses, and never those of pods.
 func (k *kubernetes) giveAddresses() {
 	const (
-		connectSecondary = inFirstPod + "connect bind example.org --address 198.51.100.53 --dry-run"
+		connectSecondary = inFirstPod + "connect bind example.org --address 10.200.0.1@9"
 		printUnbound     = inFirstPod + "zone list --format unbound"
 		followNodes      = inFirstPod + "zone mname example.org update.example.org --follow-nodes"
-		listAddresses    = inFirstPod + "record list update.example.org A --json | jq -cs 'map(.data)'"
-		addresses        = `["192.0.2.1","192.0.2.2","192.0.2.3"]`
+		listAddresses    = inFirstPod + "record list update.example.org A | cut -f 5 | xargs"
+		addresses        = "192.0.2.1 192.0.2.2 192.0.2.3"
 	)
 	for _, command := range []string{connectSecondary, printUnbound, followNodes} {
 		k.refused(command, "service.publicAddresses")
@@ -166,11 +166,11 @@ func (k *kubernetes) giveAddresses() {
 	k.run(followNodes)
 	assert.Equal(k.t, addresses, k.run(listAddresses))
 
-	// Without the value, the name keeps at least the address of the pod that loses it last.
+	// Without the value, the name keeps its records.
 	k.run(upgradeRelease + " --set sync=null")
 	k.await(inFirstPod+"cluster status --json | jq -c '[.nodes[].only_pod_address]'", "[true,true,true]")
 	k.await(inFirstPod+"cluster health", "public_address_missing")
-	assert.Regexp(k.t, `^\[("192\.0\.2\.[123]",?)+\]$`, k.run(listAddresses))
+	assert.Equal(k.t, addresses, k.run(listAddresses))
 	assert.Equal(k.t, pods, k.run(listPods), "a change of the addresses has restarted a pod")
 }
 
@@ -179,7 +179,9 @@ func (k *kubernetes) renewCertificates() {
 	k.manual("directory")
 	k.manual("certificates")
 	k.await("kubectl -n dns logs eider-0", "certificates reloaded")
+	k.write("values.yaml", kubernetesBlock(k.t, "values")+"  views: {office: [10.0.0.0/8]}\n")
 	k.manual("upgrade")
+	assert.Contains(k.t, k.run(inFirstPod+"view list"), "office")
 	k.refused(upgradeRelease+" --set replicas=11", "no certificate for the pod eider-9")
 }
 
@@ -221,7 +223,7 @@ helm install eider examples/kubernetes/eider -n earlier -f values.yaml --set ima
 	// The same values work, and so does the return.
 	k.run(upgrade + " --reset-then-reuse-values --set image.tag=")
 	k.requireVoters("earlier", 3)
-	assert.Equal(k.t, fmt.Sprint(300<<20), k.run(inPod+"cluster status --json | jq '.nodes[0].memory.limit'"))
+	assert.Equal(k.t, fmt.Sprint(300<<20), k.run(inPod+"cluster status --json | jq '.nodes[0].memory.limit_bytes'"))
 	k.run("helm rollback eider -n earlier")
 	k.requireVoters("earlier", 3)
 

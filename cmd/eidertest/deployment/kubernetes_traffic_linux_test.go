@@ -116,7 +116,7 @@ type acknowledgedName struct {
 }
 
 // replicationDelay is the time after which each pod must have a change. A change is acknowledged once a majority has it.
-const replicationDelay = 0 * time.Second
+const replicationDelay = 2 * time.Second
 
 func (c *serviceClient) startTraffic() *serviceTraffic {
 	ctx, cancel := context.WithCancel(c.k.t.Context())

@@ -53,7 +53,7 @@ func TestClientsNeverGetTheAddressOfAPod(t *testing.T) {
 
 	// Without them, the name keeps its records.
 	EditConfig(t, c, nil, map[string]any{"public_addrs": []string{}})
-	WaitOutput(t, "the name update.example.org. follows the nodes", output("cluster health"))
+	WaitOutput(t, "the name update.example.org. no longer follows the nodes", output("cluster health"))
 	require.Regexp(t, `^update\.example\.org\.\s.*\sA\s192\.0\.2\.1\s[^\n]*\n$`, Run(t, c, "record", "list", "update.example.org"))
 }
 

@@ -38,13 +38,17 @@ type NameKeeper struct {
 	Works   func(ctx context.Context, id string) bool
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 	Jobs    *scheduling.Jobs
+	// LacksAddresses reports whether a member that answers queries has no address for clients. All names then keep
+	// their records, since the other addresses may be about to vanish, too. It may be nil.
+	LacksAddresses func() bool
 
-	anyName atomic.Pointer[record.Name]
+	frozenName atomic.Pointer[record.Name]
 }
 
-// AnyName returns one of the names that follow the nodes. It returns "" if there is none, or if this node does not lead.
-func (k *NameKeeper) AnyName() record.Name {
-	if name := k.anyName.Load(); name != nil {
+// FrozenName returns one of the names that keep their records because of LacksAddresses. It returns "" if there
+// is none, or if this node does not lead.
+func (k *NameKeeper) FrozenName() record.Name {
+	if name := k.frozenName.Load(); name != nil {
 		return *name
 	}
 	return ""
@@ -73,7 +77,7 @@ type keeperState struct {
 func (k *NameKeeper) Lead(term context.Context) {
 	job := k.Jobs.Add("updating the addresses of the nodes") // works on the leader
 	defer job.End()
-	defer k.anyName.Store(nil)
+	defer k.frozenName.Store(nil)
 
 	state := k.newState()
 	for now := range scheduling.Ticks(term, pollInterval) {
@@ -92,7 +96,13 @@ func (k *NameKeeper) newState() *keeperState {
 // the last refusal.
 func (s *keeperState) update(ctx context.Context, now time.Time) (refusal error) {
 	s.searchNames(now)
-	s.anyName.Store(s.firstWithAddresses())
+	if len(s.names) > 0 && s.LacksAddresses != nil && s.LacksAddresses() {
+		s.frozenName.Store(s.firstWithAddresses())
+		clear(s.members)
+		return nil
+	}
+
+	s.frozenName.Store(nil)
 	if len(s.names) == 0 {
 		clear(s.members)
 		return nil
