@@ -16,7 +16,7 @@ import (
 // never join again. running is the current number of replicas. If one claim is in doubt, it deletes none.
 func (p *Preparer) deleteFormerClaims(ctx context.Context, running int, claims map[int]object) error {
 	inherited := slices.DeleteFunc(slices.Sorted(maps.Keys(claims)), func(ordinal int) bool {
-		return ordinal < running || ordinal >= p.Replicas
+		return ordinal < running || p.isSurplus(ordinal)
 	})
 	if len(inherited) == 0 {
 		return nil

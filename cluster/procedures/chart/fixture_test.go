@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"cmp"
 	"context"
 	"encoding/json/v2"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -20,7 +22,8 @@ import (
 
 // fakeKubernetes is the namespace of an API server. It has no route to read or replace a Secret.
 type fakeKubernetes struct {
-	replicas   int // 0: there is no StatefulSet
+	replicas   int // if released is 0, too, there is no StatefulSet
+	released   int // the replicas before a `kubectl scale`; 0: the same
 	claims     []string
 	claimUsers map[string]string // the claim of each pod
 	secrets    map[string]map[string][]byte
@@ -36,18 +39,21 @@ func (f *fakeKubernetes) handler(t *testing.T) http.Handler {
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /apis/apps/v1/namespaces/dns/statefulsets/eider", func(w http.ResponseWriter, _ *http.Request) {
-		if f.replicas == 0 {
+		released := cmp.Or(f.released, f.replicas)
+		if released == 0 {
 			respond(w, http.StatusNotFound, apiError{Reason: "NotFound"})
 			return
 		}
-		respond(w, http.StatusOK, fields{"spec": fields{"replicas": f.replicas}})
+		metadata := fields{"annotations": fields{"eider/replicas": strconv.Itoa(released)}}
+		respond(w, http.StatusOK, fields{"metadata": metadata, "spec": fields{"replicas": f.replicas}})
 	})
 
 	mux.HandleFunc("GET /api/v1/namespaces/dns/pods", func(w http.ResponseWriter, _ *http.Request) {
 		var items []fields
 		for pod, claim := range f.claimUsers {
 			volume := fields{"persistentVolumeClaim": fields{"claimName": claim}}
-			items = append(items, fields{"metadata": fields{"name": pod}, "spec": fields{"volumes": []fields{volume}}})
+			spec := fields{"nodeName": "host", "volumes": []fields{volume}}
+			items = append(items, fields{"metadata": fields{"name": pod}, "spec": spec})
 		}
 		respond(w, http.StatusOK, fields{"items": items})
 	})
@@ -88,6 +94,7 @@ func (f *fakeKubernetes) handler(t *testing.T) http.Handler {
 type fakeCluster struct {
 	members     []string
 	expected    []string // admitted, but not in the configuration of Raft, as after a recovery
+	joining     []string // one of them becomes a member after each request for the members
 	left        map[string]string
 	hasNoLeader bool
 	refuses     string // the ID of a node that it does not remove
@@ -112,6 +119,11 @@ func (f *fakeCluster) Status(context.Context) (client.NodeStatus, error) {
 func (f *fakeCluster) Members(context.Context) (members client.Members, err error) {
 	for _, id := range slices.Concat(f.members, f.expected) {
 		members.Nodes = append(members.Nodes, clusterinfo.Member{ID: id, In: slices.Contains(f.members, id)})
+	}
+
+	if len(f.joining) > 0 {
+		f.members = append(f.members, f.joining[0])
+		f.joining = f.joining[1:]
 	}
 	return members, nil
 }

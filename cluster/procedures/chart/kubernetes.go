@@ -75,9 +75,14 @@ type object struct {
 		Name              string `json:"name"`
 		UID               string `json:"uid"`
 		DeletionTimestamp string `json:"deletionTimestamp"` // set once the deletion has begun
+
+		Annotations struct {
+			Replicas int `json:"eider/replicas,string"` // of the release; kubectl scale changes only those in Spec
+		} `json:"annotations"`
 	} `json:"metadata"`
 	Spec struct {
-		Replicas int `json:"replicas"`
+		Replicas int    `json:"replicas"`
+		Host     string `json:"nodeName"` // empty until the scheduler has placed a pod
 		Volumes  []struct {
 			Claim struct {
 				Name string `json:"claimName"`
@@ -96,14 +101,13 @@ func (o *object) usesClaim(name string) bool {
 	return false
 }
 
-// replicas returns the wanted number of pods of a StatefulSet, or 0 if it does not exist.
-func (k *Kubernetes) replicas(ctx context.Context, name string) (int, error) {
-	var set object
-	err := k.send(ctx, http.MethodGet, "/apis/apps/v1/namespaces/"+k.Namespace+"/statefulsets/"+name, nil, &set)
+// statefulSet returns a StatefulSet, or the zero value if it does not exist.
+func (k *Kubernetes) statefulSet(ctx context.Context, name string) (set object, err error) {
+	err = k.send(ctx, http.MethodGet, "/apis/apps/v1/namespaces/"+k.Namespace+"/statefulsets/"+name, nil, &set)
 	if err != nil && !hasReason(err, "NotFound") {
-		return 0, fmt.Errorf("read the StatefulSet %s: %w", name, err)
+		return set, fmt.Errorf("read the StatefulSet %s: %w", name, err)
 	}
-	return set.Spec.Replicas, nil
+	return set, nil
 }
 
 // list returns all objects of a resource.

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 // operatorPort is the port of operator_loc in each pod.
@@ -56,6 +58,10 @@ func (p *Preparer) removeMembers(ctx context.Context) error {
 	}
 	defer cluster.Close()
 
+	if err := p.awaitStartingPods(ctx, cluster); err != nil {
+		return err
+	}
+
 	var refusal error
 	var refused string
 	for {
@@ -81,11 +87,47 @@ func (p *Preparer) removeMembers(ctx context.Context) error {
 	}
 }
 
+// removeMembersWithoutPods removes the nodes that `kubectl scale` has left behind, or that have joined just
+// before the deletion of their pods. It only warns of a failure, since the upgrade may be a repair.
+func (p *Preparer) removeMembersWithoutPods(ctx context.Context) {
+	if err := p.removeMembers(ctx); err != nil {
+		p.Printf("warning: nodes without a pod may still be members: %v", err)
+	}
+}
+
+// awaitStartingPods gives the surplus pods that are starting some time to join, as when a rollback follows a
+// scale-up at once. If they joined after the removal of the others, they would remain members.
+func (p *Preparer) awaitStartingPods(ctx context.Context, cluster Cluster) error {
+	for deadline := time.Now().Add(joinTimeout); time.Now().Before(deadline); {
+		pods, err := p.Kubernetes.list(ctx, podResource)
+		if err != nil {
+			return err
+		}
+		members, err := cluster.Members(ctx)
+		if err != nil {
+			return err
+		}
+
+		isStarting := func(pod object) bool {
+			ordinal, isOwn := p.ordinalOfPod(pod.Metadata.Name)
+			mayRun := pod.Spec.Host != "" && pod.Metadata.DeletionTimestamp == ""
+			hasJoined := slices.ContainsFunc(members.Nodes, func(m clusterinfo.Member) bool { return m.In && m.ID == pod.Metadata.Name })
+			isSurplus := isOwn && p.isSurplus(ordinal)
+			return isSurplus && mayRun && !hasJoined
+		}
+		if !slices.ContainsFunc(pods, isStarting) || !sleep.For(ctx, pollInterval) {
+			break
+		}
+	}
+	return nil
+}
+
 // highestSurplusMember returns the member with the highest ordinal that the new number of replicas excludes.
+// It skips the nodes that a recovery has dropped, whose entries protect their claims.
 func (r *Release) highestSurplusMember(members []clusterinfo.Member) (id string, found bool) {
 	var surplus []int
 	for _, member := range members {
-		if ordinal, isPod := r.ordinalOfPod(member.ID); isPod && ordinal >= r.Replicas {
+		if ordinal, isPod := r.ordinalOfPod(member.ID); isPod && member.In && r.isSurplus(ordinal) {
 			surplus = append(surplus, ordinal)
 		}
 	}

@@ -11,6 +11,8 @@ package chart
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +23,8 @@ const (
 	pollInterval = 500 * time.Millisecond
 	// leaderTimeout outlasts an election, and the restart of a pod.
 	leaderTimeout = time.Minute
+	// joinTimeout outlasts the start of a pod, and the time for which the DNS of Kubernetes caches its absence.
+	joinTimeout = time.Minute
 )
 
 // Release contains the values of the chart that the Job needs.
@@ -44,6 +48,9 @@ func (r *Release) host(ordinal int) string {
 }
 
 func (r *Release) claim(ordinal int) string { return claimPrefix + r.pod(ordinal) }
+
+// isSurplus reports whether the new number of replicas excludes a pod.
+func (r *Release) isSurplus(ordinal int) bool { return ordinal >= r.Replicas }
 
 // claimPrefix comes from the name of the volume in the StatefulSet.
 const claimPrefix = "data-"
@@ -89,20 +96,36 @@ func (p *Preparer) Run(ctx context.Context) error {
 		return err
 	}
 
-	running, err := p.Kubernetes.replicas(ctx, p.Name)
-	switch {
-	case err != nil:
+	return p.followReplicas(ctx, claims)
+}
+
+// followReplicas gets the members and the claims ready for the new number of replicas.
+func (p *Preparer) followReplicas(ctx context.Context, claims map[int]object) error {
+	set, err := p.Kubernetes.statefulSet(ctx, p.Name)
+	if err != nil {
 		return err
-	case running == 0 || running == p.Replicas:
-		return nil
+	}
+	running := set.Spec.Replicas
+	released := set.Metadata.Annotations.Replicas
+	hasSurplusClaims := slices.ContainsFunc(slices.Collect(maps.Keys(claims)), p.isSurplus)
+
+	switch {
 	case p.KeepsMembers:
-		p.Printf("warning: allowQuorumLoss is set, so the members and their volumes do not follow the change from %d to %d replicas",
-			running, p.Replicas)
-		return nil
+		p.Printf("warning: allowQuorumLoss is set, so the members and their volumes do not follow replicas")
+	case running == 0 && released > p.Replicas:
+		return fmt.Errorf("lowering replicas removes nodes, which a stopped cluster cannot do; "+
+			"first start it with `%s scale statefulset %s --replicas=%d`", p.kubectl(), p.Name, released)
+	case running == 0 && released == 0 && hasSurplusClaims:
+		p.Printf("warning: there are volumes of more than %d pods; unless their nodes were removed, raise replicas", p.Replicas)
+	case running == 0:
 	case running > p.Replicas:
 		return p.removeMembers(ctx)
+	case running < p.Replicas:
+		return p.deleteFormerClaims(ctx, running, claims)
+	case hasSurplusClaims:
+		p.removeMembersWithoutPods(ctx)
 	}
-	return p.deleteFormerClaims(ctx, running, claims)
+	return nil
 }
 
 // listClaims returns the claims of the release by their ordinals.

@@ -110,6 +110,9 @@ func TestFewerReplicasRemoveTheHighestNodesFirst(t *testing.T) {
 		{name: "a repetition", from: 5, to: 3, members: "eider-0 eider-1 eider-2 eider-3", wantRemoved: "eider-3"},
 		{name: "numbers, not text", from: 11, to: 9, members: "eider-0 eider-10 eider-9", wantRemoved: "eider-10 eider-9"},
 		{name: "voters without a pod", from: 3, to: 1, members: five, wantRemoved: "eider-4 eider-3 eider-2 eider-1"},
+		{name: "the repair of such voters", from: 3, to: 3, members: five, wantRemoved: "eider-4 eider-3"},
+		{name: "which no other upgrade needs", from: 3, to: 3, members: five, cluster: fakeCluster{hasNoLeader: true}},
+		{name: "after a recovery", from: 3, to: 1, members: "eider-0", cluster: fakeCluster{expected: []string{"eider-1"}}},
 		{name: "nodes outside Kubernetes stay", from: 3, to: 1, members: "eider-0 eider-1 ns-2 7", wantRemoved: "eider-1"},
 		{name: "a lost response", from: 5, to: 3, members: five, cluster: fakeCluster{failsLate: true}, wantRemoved: "eider-4 eider-3"},
 		{name: "a refusal", from: 5, to: 3, members: five, cluster: fakeCluster{refuses: "eider-4"}, wantError: "no majority would remain"},
@@ -124,6 +127,20 @@ func TestFewerReplicasRemoveTheHighestNodesFirst(t *testing.T) {
 			assert.Len(t, kubernetes.claims, 2)
 		})
 	}
+}
+
+func TestRollbackRemovesTheNodesThatAreStillStarting(t *testing.T) {
+	kubernetes := &fakeKubernetes{replicas: 3, claimUsers: map[string]string{"eider-1": "data-eider-1", "eider-2": "data-eider-2"}}
+	cluster := &fakeCluster{members: []string{"eider-0"}, joining: []string{"other-0", "other-1", "eider-1", "eider-2"}}
+
+	require.NoError(t, newRunningPreparer(t, 1, kubernetes, cluster).Run(t.Context()))
+	assert.Equal(t, []string{"eider-2", "eider-1"}, cluster.removed)
+}
+
+func TestStoppedReleaseCannotShrink(t *testing.T) {
+	stopped := &fakeKubernetes{released: 3}
+	assert.ErrorContains(t, newRunningPreparer(t, 1, stopped, nil).Run(t.Context()), "scale statefulset eider --replicas=3")
+	assert.NoError(t, newRunningPreparer(t, 3, stopped, nil).Run(t.Context()))
 }
 
 func TestMoreReplicasDeleteOnlyTheClaimsOfRemovedNodes(t *testing.T) {
@@ -179,8 +196,8 @@ func TestSomeChangesNeedNoConnection(t *testing.T) {
 		from, to     int
 		keepsMembers bool
 	}{
-		{name: "a paused or uninstalled release", from: 0, to: 5},
-		{name: "the same number", from: 3, to: 3},
+		{name: "an uninstalled release", from: 0, to: 3},
+		{name: "the same number", from: 5, to: 5},
 		{name: "fewer pods with allowQuorumLoss", from: 5, to: 3, keepsMembers: true},
 		{name: "more pods with allowQuorumLoss", from: 3, to: 5, keepsMembers: true},
 	} {

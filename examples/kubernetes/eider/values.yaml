@@ -35,7 +35,7 @@ sync: {}
 #  rules:
 #    - --zone example.org --key external-dns --allow update,transfer --own --type A,AAAA,CNAME
 
-# Consents for `eider sync --force`, such as [exposure]. Pass them to one upgrade: --set 'syncForce={exposure}'.
+# Consents for `eider sync --force`, such as [exposure]. They hold for each upgrade that has or reuses this value, so remove it soon.
 syncForce: []
 
 # Names of Secrets in the namespace of the release. Pods load renewed certificates within two minutes, without a restart.

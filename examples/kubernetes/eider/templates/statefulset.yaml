@@ -6,6 +6,9 @@ kind: StatefulSet
 metadata:
   name: {{ $name | quote }}
   labels: {{- include "eider.labels" . | nindent 4 }}
+  annotations:
+    # Tells the next Job the size of a cluster that `kubectl scale` has stopped.
+    eider/replicas: {{ .Values.replicas | quote }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
