@@ -42,8 +42,8 @@ func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res 
 	return o.access.AddRule(ctx, rule)
 }
 
-// AddRules adds the rules of an import in one change. They need only pass checkRule, since their zones
-// follow them, under the names that the old server has.
+// AddRules adds the rules of an import in one change. They need only pass [accessOps.checkRule]:
+// the import creates their zones afterwards, with the names that they have on the old server.
 func (o *accessOps) AddRules(ctx context.Context, rules []access.Rule) (client.Changed, error) {
 	if o.access == nil {
 		return client.Changed{}, errNoKeys
@@ -58,8 +58,9 @@ func (o *accessOps) AddRules(ctx context.Context, rules []access.Rule) (client.C
 	return client.Changed{Index: res.Index}, err
 }
 
-// checkTypedRule is like checkRule. It also refuses a rule for queries that names a zone which it cannot
-// match, such as a network in place of its reverse zone: the zone that was meant would stay public.
+// checkTypedRule checks a rule that a user has typed. In addition to [accessOps.checkRule], it
+// refuses a rule for queries whose zone does not exist and looks like a mistake, such as a network
+// in place of its reverse zone. The zone that was meant would stay public.
 func (o *accessOps) checkTypedRule(ctx context.Context, rule access.Rule) error {
 	if err := o.checkRule(ctx, rule); err != nil || rule.Allow&access.Query == 0 || rule.Check() != nil {
 		return err

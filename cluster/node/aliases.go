@@ -17,7 +17,7 @@ import (
 // newAliasFollower returns the component that resolves the targets of ALIAS records while this node
 // is the leader.
 func (n *Node) newAliasFollower() *alias.Follower {
-	var known targets // the follower uses one view at a time
+	var known targets // shared by all views, since the follower uses one at a time
 	return alias.New(alias.Options{
 		View: func() alias.View {
 			return aliasView{
@@ -47,7 +47,7 @@ type aliasView struct {
 	*store.View
 	known        *targets
 	isExpired    func(zone uint32) bool
-	expiredZones int // their number when the view was opened
+	expiredZones int // number of expired zones when the view was opened
 }
 
 var _ alias.Audiences = aliasView{}
@@ -89,7 +89,7 @@ type aliasUse struct {
 // aliasesByUse returns the ALIAS records, combined by their use. Their address types include those in an
 // earlier view, since the stored addresses of a target replace those of a name at once. before may be nil.
 func (v aliasView) aliasesByUse(before *store.View) map[aliasUse]alias.Alias {
-	if before == nil || !before.Resident() { // it is closed
+	if before == nil || !before.Resident() { // before is closed, so only a view in memory can be read
 		before = v.View
 	}
 

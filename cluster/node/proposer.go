@@ -52,8 +52,9 @@ func (p *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	return results, nil
 }
 
-// proposeForPrimary is Propose for what another server has decided, such as the members of its catalog.
-// Nobody could answer a refusal.
+// proposeForPrimary is like [deferredProposer.Propose] for changes that another server has decided,
+// such as the members of its catalog. It consents to the hazards of these changes, since no user
+// could react to a refusal.
 func (p *deferredProposer) proposeForPrimary(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	return p.Propose(operator.WithConsent(ctx, operator.Exposure, operator.Secondary, operator.Memory), changes)
 }

@@ -205,7 +205,8 @@ func (sr *statusReporter) encodeStatus() []byte {
 	return b
 }
 
-// members returns the status of all nodes of the cluster, without what nodes finds in the zones.
+// members returns the status of all nodes of the cluster. Unlike [statusReporter.nodes], it does
+// not check the MNAMEs of the zones.
 func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 	c := sr.raft.get()
 	if c == nil {
@@ -227,7 +228,8 @@ func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 	return nodes
 }
 
-// nodes returns the status of all nodes of the cluster, with the MNAMEs that do not lead to them.
+// nodes returns the status of all nodes of the cluster. It adds the zones whose MNAME does not lead
+// to a node to the status of this one.
 func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
 	nodes := sr.members(ctx)
 	if sr.raft.get() == nil {
