@@ -11,45 +11,61 @@ import (
 	"github.com/eider-dns/eider/store/settinglist"
 )
 
-// An entry must follow its object through a restore. A rule that returned without its entry would never be
-// removed by a sync, and an entry that returned without its key would make the applied secret a withdrawn one.
-// Withdrawn secrets are never forgotten, whichever entry stays.
+// This file decides which entries the cluster has after the restore of a backup. An entry stores
+// which file of `eider sync` manages an object: a TSIG key, a view or an access rule. The entry of
+// a key also has the hashes of the secret that the last sync has stored (the *applied* secret), and
+// of those that a user has rotated or removed by hand (the *withdrawn* secrets). A withdrawn secret
+// may be stolen, so no sync stores it again (secrets.go).
+//
+// A restore may bring back only some objects. It must restore an entry together with its object:
+//   - A rule that returns without its entry has no owner, so no sync would ever remove it.
+//   - An entry that returns without its key looks as if a user had removed the key. Its applied
+//     secret would count as withdrawn, and the next sync would refuse that secret.
+//
+// A secret that is withdrawn in the cluster stays withdrawn, whichever entry the restore chooses.
 
-// Restore describes a restore of keys, views and rules.
+// Restore is the input of [PlanRestore].
 type Restore struct {
-	Current, Saved settinglist.Reader
-	// Planned returns the settings that the cluster will have afterwards. It is only called if there are entries.
+	Current, Saved settinglist.Reader // the settings of the cluster, and those of the backup
+	// Planned returns the settings that the cluster will have after the restore. It is only called
+	// if the cluster or the backup has entries.
 	Planned func() (settinglist.Reader, error)
 
-	IsComplete bool // it adds all missing objects, and not only the rules that keep zones private
-	IsExact    bool // it also replaces objects, and removes those that the backup lacks
+	// IsComplete means that the restore adds all objects that the cluster lacks. Otherwise it only
+	// adds the rules that restrict the queries of the restored zones.
+	IsComplete bool
+	// IsExact means that the restore also replaces objects, and removes those that the backup lacks.
+	IsExact bool
 }
 
-// KeysWithdrawnSince returns the keys that have withdrawn a secret since a backup. A restore must skip them:
-// it cannot decrypt their saved secrets, each of which may be a withdrawn one.
+// KeysWithdrawnSince returns the keys of which a secret was withdrawn after the backup was made. A
+// restore must skip these keys. It cannot decrypt the secret in the backup, so it cannot rule out
+// that this is the withdrawn one.
 func KeysWithdrawnSince(current, saved settinglist.Reader) (names []record.Name) {
 	savedEntries := Read(saved).entries
 	for _, e := range entryList.All(current) {
 		if len(onlyIn(e.Withdrawn, savedEntries[e.id].Withdrawn)) > 0 {
-			name, _ := record.ParseName(e.Name) // was formatted from a name
+			name, _ := record.ParseName(e.Name) // cannot fail: e.Name was formatted from a valid name
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// HasSameOwner reports whether an object has an entry with the same owner in two states. label names the
-// object as the list does, for example "key k.".
+// HasSameOwner reports whether an object has an entry in both states, and both entries name the
+// same owner. label is the kind and the name of the object, for example "view office".
 func HasSameOwner(a, b settinglist.Reader, label string) bool {
 	inA, _, isInA := entryList.Find(a, label)
 	inB, _, isInB := entryList.Find(b, label)
 	return isInA && isInB && inA.Owner == inB.Owner
 }
 
-// entriesPerChange keeps the largest entries within record.MaxChange.
+// entriesPerChange is the number of entries that one change writes. They fit into
+// [record.MaxChange] even if each has the maximum size.
 const entriesPerChange = record.MaxChange/record.MaxSetting - 2
 
-// PlanRestore returns the changes that give the objects of a restore their saved owners.
+// PlanRestore returns the changes that write the entries for a restore. The caller applies them
+// before it restores the objects themselves.
 func PlanRestore(r Restore) (changes []record.Change, err error) {
 	current := Read(r.Current)
 	saved := Read(r.Saved)
@@ -85,12 +101,14 @@ func PlanRestore(r Restore) (changes []record.Change, err error) {
 	return changes, nil
 }
 
-// objectValues have the object of an entry in three states, as a text that is empty if it is missing.
+// objectValues looks up the object of an entry before the restore, after it, and in the backup.
+// Each function returns the object as a text for comparisons, or "" if it is missing in that state.
 type objectValues struct {
 	before, after, saved func(*entry) string
 }
 
-// valuesIn returns one function of objectValues. A key is compared in its encrypted form.
+// valuesIn returns the function of [objectValues] for one state. The text of a key contains its
+// secret in encrypted form.
 func valuesIn(view settinglist.Reader, saved *List) func(*entry) string {
 	keys := settinglist.KindOf(record.SettingKeys).Entries(view)
 	views := settinglist.KindOf(record.SettingView).Entries(view)
@@ -126,8 +144,9 @@ func (r *Restore) restoredEntry(currentList, savedList *List, values *objectValu
 	staysMissing := r.IsComplete && isAsSaved && after == ""
 	needsSavedEntry := returns || (staysMissing && !isCurrent)
 
-	// A node of release 1.7.0 removes a key without withdrawing its secret. The saved secret is spared,
-	// since an interrupted restore also leaves an entry without its key.
+	// If a key is missing but its entry still has an applied secret, a node of release 1.7.0 may have
+	// removed the key without withdrawing that secret. So it is withdrawn here. The exception is the
+	// secret of the backup: an interrupted restore may have written the entry, but not yet the key.
 	if before == "" && current.Applied != saved.Applied {
 		current.withdrawApplied()
 	}
@@ -157,7 +176,7 @@ func (r *Restore) restoredEntry(currentList, savedList *List, values *objectValu
 	return result, true
 }
 
-// onlyIn returns the hashes of a list that another one lacks.
+// onlyIn returns the hashes in list that are not in other.
 func onlyIn(list, other []secretHash) []secretHash {
 	return slices.DeleteFunc(slices.Clone(list), func(h secretHash) bool { return slices.Contains(other, h) })
 }
