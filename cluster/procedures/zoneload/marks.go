@@ -22,6 +22,9 @@ import (
 // maxOwnershipBytes is the room for owners and leases in the last change of a load.
 const maxOwnershipBytes = record.MaxValidatedChange - record.MaxChange
 
+// maxOwnershipsPerOp is the number of ownerships in one op. Only a lenient load has larger RRsets.
+const maxOwnershipsPerOp = record.MaxSetRecords
+
 // MarkOptions are the choices of the user about the marks of a dump.
 type MarkOptions struct {
 	Ignore bool // the records get no owner or lease from their marks
@@ -50,6 +53,27 @@ type markedRecord struct {
 	needsLease bool // it is new, and its mark has a lease
 }
 
+// currentRRset has the records that a zone has in one RRset. The marked records of an RRset follow each
+// other in a dump, so it is read once for all of them.
+type currentRRset struct {
+	name    record.Name
+	t       record.Type
+	records []record.Ownership
+	byRData map[string]record.Ownership // the first record with that rdata in canonical form
+}
+
+// moveTo reads an RRset, unless s already has it.
+func (s *currentRRset) moveTo(zone *Target, name record.Name, t record.Type) {
+	if s.t == t && s.name.Equal(name) {
+		return
+	}
+
+	*s = currentRRset{name: name, t: t, records: zone.Records(name, t), byRData: map[string]record.Ownership{}}
+	for _, r := range slices.Backward(s.records) {
+		s.byRData[string(record.Canonical(t, r.RData))] = r
+	}
+}
+
 // PlanMarks decides what the marks of a file do to a zone.
 func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	plan := &MarkPlan{apex: zone.Apex, options: options.Change}
@@ -62,6 +86,7 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	isSealed := dropsLeases || (t.hasDigest && !zone.Generated.Digest)
 	now := time.Now().Unix()
 
+	var current currentRRset
 	var added []markedRecord
 	var skipped, permanent, misplaced, displaced []string
 	for i := range t.marked {
@@ -75,10 +100,10 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 
 		marked := markedRecord{name: rr.Name, t: rr.Type}
 		marked.Ownership = record.Ownership{RData: rr.Data, Owner: rr.Mark.Owner, Shared: rr.Mark.Shared}
-		current := zone.Records(rr.Name, rr.Type)
-		if at := slices.IndexFunc(current, func(c record.Ownership) bool { return record.EqualRData(rr.Type, c.RData, rr.Data) }); at >= 0 {
+		current.moveTo(zone, rr.Name, rr.Type)
+		if existing, ok := current.byRData[string(record.Canonical(rr.Type, rr.Data))]; ok {
 			if options.Adopt {
-				plan.adopt(marked, current[at])
+				plan.adopt(marked, existing)
 			}
 			continue
 		}
@@ -86,10 +111,10 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 		text := fmt.Sprintf("%s %s in line %d", rr.Name, zonefile.TypeString(rr.Type), rr.Line)
 		isLeased := rr.Mark.Expires != 0
 		switch {
-		case seemsMisplaced(rr.Mark, current):
+		case seemsMisplaced(rr.Mark, current.records):
 			misplaced = append(misplaced, text)
 			continue
-		case rr.Mark.DisplacedRecord(rr.Type, current) != nil:
+		case rr.Mark.DisplacedRecord(rr.Type, current.records) != nil:
 			displaced = append(displaced, text)
 			continue
 		case isLeased && rr.Mark.Expires <= now && !isSealed:
@@ -153,12 +178,25 @@ func (p *MarkPlan) planOwnerships(added []markedRecord) {
 			p.later = append(p.later, added[i:]...)
 			break
 		}
-		p.Ops = append(p.Ops, op)
+		p.addOwnershipOp(op)
 	}
 
 	if p.options.Confirm != 0 && len(p.later) > 0 {
 		p.avoidFurtherChanges()
 	}
+}
+
+// addOwnershipOp adds a result of record.OwnershipIfNew to Ops. It joins the previous op of the same RRset,
+// since the state machine rewrites all ownerships of the RRset for each op.
+func (p *MarkPlan) addOwnershipOp(op record.Op) {
+	if len(p.Ops) > 0 {
+		last := &p.Ops[len(p.Ops)-1]
+		if last.Type == op.Type && last.Name.Equal(op.Name) && len(last.Data) <= maxOwnershipsPerOp {
+			last.Data = append(last.Data, op.Data[1:]...) // the first element is for comments
+			return
+		}
+	}
+	p.Ops = append(p.Ops, op)
 }
 
 // avoidFurtherChanges gives up the ownerships that Finish would set, since the automatic undo leaves a
