@@ -36,8 +36,13 @@ func normalizeKeys(v *record.ClientView) error {
 // checkKeysExist refuses a view with a missing key, since a later key of that name might be meant for
 // another client.
 func checkKeysExist(view store.Reader, v *record.ClientView) error {
+	if len(v.Keys) == 0 {
+		return nil
+	}
+
+	existing := access.AlgorithmsIn(view) // access.HasKey would read all keys for each one
 	for _, key := range v.ViewKeys() {
-		if !access.HasKey(view, key.Name) {
+		if _, ok := existing[key.Name.Lower().String()]; !ok {
 			return fmt.Errorf("the key %v does not exist; add it first: %s", key.Name, suggest.Command("eider key add %v", key.Name))
 		}
 	}
