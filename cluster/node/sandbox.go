@@ -18,7 +18,7 @@ func (n *Node) newSandboxServer(s *admin.Sandbox, o admin.Options) (*admin.Serve
 	o.Signer = n.signer.InSandbox(s.View, s.Propose)
 	o.Access = &access.Editor{
 		Secret: n.secret, View: func() access.View { return s.View() }, Propose: s.Propose,
-		Uses: func(key record.Name) []string { return zoneconfig.KeyUses(s.View(), key) },
+		Uses: func(keys ...record.Name) map[record.Name][]string { return zoneconfig.KeyUses(s.View(), keys...) },
 
 		OnWithdrawal: declared.WithdrawSecret,
 	}

@@ -112,11 +112,11 @@ func (b *readBarrier) catchUpForEdit(ctx context.Context) {
 	_ = b.catchUp(ctx, b.settings.Config.Timeouts.Propose) // the change itself returns the error
 }
 
-// keyUses returns the zone settings that refer to a TSIG key.
-func (n *Node) keyUses(key record.Name) []string {
+// keyUses returns the zone settings that refer to each of some TSIG keys.
+func (n *Node) keyUses(keys ...record.Name) map[record.Name][]string {
 	v := n.store.View()
 	defer v.Close()
-	return zoneconfig.KeyUses(v, key)
+	return zoneconfig.KeyUses(v, keys...)
 }
 
 func (n *Node) countKeyUses() map[string]int {

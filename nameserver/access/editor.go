@@ -35,9 +35,9 @@ type Editor struct {
 	// be added on one node, and immediately afterwards a rule with that key on another. Nil if View
 	// is always current.
 	CatchUp func(ctx context.Context)
-	// Uses returns the zone settings that contain a key, for messages, in the form "ZONE SETTING".
-	// Nil if no setting can contain keys.
-	Uses func(key record.Name) []string
+	// Uses returns the zone settings that contain each key, for messages, in the form "ZONE SETTING".
+	// It reads the settings of all zones. Nil if no setting can contain keys.
+	Uses func(keys ...record.Name) map[record.Name][]string
 	// OnWithdrawal returns a change of other settings that joins the removal of a key, or the replacement of
 	// its secret. SetKeys and RemoveKeysWithRules do not call it. It may be nil.
 	OnWithdrawal func(view Reader, old *tsig.Key) (record.Change, error)
@@ -204,16 +204,19 @@ func (e *Editor) sealingSecret() ([]byte, error) {
 // maxListedUses is the maximum number of settings in the message about a key that is still in use.
 const maxListedUses = 5
 
-// checkUnused returns an error if a zone setting contains the key, for transfers or for NOTIFY.
-func (e *Editor) checkUnused(name record.Name) error {
+// checkUnused returns an error if a zone setting contains one of the keys, for transfers or for NOTIFY.
+func (e *Editor) checkUnused(names ...record.Name) error {
 	if e.Uses == nil {
 		return nil
 	}
-	uses := e.Uses(name)
-	if len(uses) == 0 {
+	usesByKey := e.Uses(names...)
+	at := slices.IndexFunc(names, func(name record.Name) bool { return len(usesByKey[name]) > 0 })
+	if at < 0 {
 		return nil
 	}
 
+	name := names[at]
+	uses := usesByKey[name]
 	text := phrase.ListFirst(uses, maxListedUses, ", ")
 	zone, setting, _ := strings.Cut(uses[0], " ") // the text of a name has no spaces
 	return fmt.Errorf("the key %v is used by zone settings: %s; `%s` shows the value; set it without the key first: %s",
@@ -259,8 +262,11 @@ func (e *Editor) removalStep(names []record.Name) editStep {
 			}
 		}
 
+		if err := e.checkUnused(names...); err != nil {
+			return err
+		}
 		for _, name := range names {
-			if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name)); err != nil {
+			if err := checkNotInViews(edit, name); err != nil {
 				return err
 			}
 			if err := keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil); err != nil {

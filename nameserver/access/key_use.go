@@ -30,7 +30,7 @@ func (e *Editor) KeyUse(name record.Name) (string, error) {
 	if e.Uses == nil {
 		return "", nil
 	}
-	if uses := e.Uses(name); len(uses) > 0 {
+	if uses := e.Uses(name)[name]; len(uses) > 0 {
 		zone, setting, _ := strings.Cut(uses[0], " ") // the text of a name has no spaces
 		return fmt.Sprintf("the setting %s of %s", setting, zone), nil
 	}

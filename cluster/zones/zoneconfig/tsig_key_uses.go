@@ -12,17 +12,30 @@ import (
 // settingsWithKeys are the zone settings that can refer to TSIG keys.
 var settingsWithKeys = []record.ZoneSetting{record.ZoneSecondary, record.ZoneTemplate, record.ZoneNotify}
 
-// KeyUses returns the zone settings that refer to a TSIG key, as zone and setting. Without the key,
-// transfers or notifications of these zones would fail.
-func KeyUses(view *store.View, key record.Name) (uses []string) {
+// KeyUses returns the zone settings that refer to each of some TSIG keys, as zone and setting. Without the key,
+// transfers or notifications of these zones would fail. The names of the keys must be in lower case.
+func KeyUses(view *store.View, keys ...record.Name) map[record.Name][]string {
+	uses := map[record.Name][]string{}
+	for _, key := range keys {
+		uses[key] = nil
+	}
+
 	for _, n := range settingsWithKeys {
 		for zone, value := range view.ZoneSettings(n) {
-			if slices.Contains(keysInSetting(n, value), key.Lower()) {
-				uses = append(uses, zone.Apex.String()+" "+SettingKey(n))
+			for _, key := range distinct(keysInSetting(n, value)) {
+				if list, isWanted := uses[key]; isWanted {
+					uses[key] = append(list, zone.Apex.String()+" "+SettingKey(n))
+				}
 			}
 		}
 	}
 	return uses
+}
+
+// distinct sorts keys, and removes duplicates.
+func distinct(keys []record.Name) []record.Name {
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
 // CountKeyUses returns the number of KeyUses for all keys, by their names in presentation format.
@@ -30,9 +43,7 @@ func CountKeyUses(view *store.View) map[string]int {
 	counts := map[string]int{}
 	for _, n := range settingsWithKeys {
 		for _, value := range view.ZoneSettings(n) {
-			keys := keysInSetting(n, value)
-			slices.Sort(keys)
-			for _, key := range slices.Compact(keys) {
+			for _, key := range distinct(keysInSetting(n, value)) {
 				counts[key.String()]++
 			}
 		}
@@ -47,8 +58,7 @@ func ReferencedKeys(ops []record.Op) (keys []record.Name) {
 			keys = append(keys, keysInSetting(op.Type, op.Data[0])...)
 		}
 	}
-	slices.Sort(keys)
-	return slices.Compact(keys)
+	return distinct(keys)
 }
 
 // keysInSetting returns the TSIG keys to which the value of a setting refers.
