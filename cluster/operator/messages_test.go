@@ -24,4 +24,3 @@ func TestSanitize(t *testing.T) {
 		t.Errorf("a long text has %d bytes, want %d", len(got), maxSanitizedBytes+3)
 	}
 }
-

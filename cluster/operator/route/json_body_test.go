@@ -92,7 +92,7 @@ func TestMarshalWritesTheBytesOfEncodingJSON(t *testing.T) {
 	require.NoError(t, err)
 	const want = `{"Text":"\u003ca\u0026b\u003e\u2028","List":null,"Bytes":null,"Map":{"a":2,"b":1},` +
 		`"Duration":1000000000,"Fingerprint":[0,0]}`
-	assert.Equal(t, []byte(want), b)
+	assert.Equal(t, want, string(b)) //nolint:testifylint // the bytes must be equal, not only their meaning
 }
 
 func TestMarshalNamesTheMemberWithInvalidUTF8(t *testing.T) {
