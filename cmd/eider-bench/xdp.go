@@ -158,7 +158,8 @@ func (in *instance) checkUsesXDP() error {
 	}
 
 	node := in.nodes.Nodes[0]
-	if taken, err := node.Figure(`eider_dns_xdp_packets_total{interface="` + in.link.name + `",outcome="taken"}`); err != nil || taken == 0 {
+	taken, err := node.Figure(`eider_dns_xdp_packets_total{interface="` + in.link.name + `",outcome="taken"}`)
+	if err != nil || taken == 0 {
 		return errors.Join(fmt.Errorf("%s received no query with AF_XDP\n%s", in.name, tail(node.Log())), err)
 	}
 	return nil

@@ -26,6 +26,7 @@ func TestRulesAreSearchedForANameInAnyCase(t *testing.T) {
 		value := randomText(12, "a", "A", "b", "B", ".", ".", `"`, "ä", "\xff")
 		name := randomText(5, "a", "b", ".")
 
-		require.Equal(t, bytes.Contains(bytes.ToLower(value), name), apply.ContainsName(value, name), "seed %d: %q in %q", seed, name, value)
+		want := bytes.Contains(bytes.ToLower(value), name)
+		require.Equal(t, want, apply.ContainsName(value, name), "seed %d: %q in %q", seed, name, value)
 	}
 }
