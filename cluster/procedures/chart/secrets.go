@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/procedures/nodefiles"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 const (
@@ -153,11 +155,12 @@ func (p *Preparer) checkOperator(purpose string) error {
 		return nil
 	}
 
+	issue := suggest.Command("eider certificate operator %v --days=%v", operatorName, int(pki.CALife/(24*time.Hour)))
 	return fmt.Errorf("%[1]s needs the certificate operator-%[2]s.pem and its key in the Secret %[3]s; "+
-		"run this in the directory of `eider cluster init`, and try again: `eider certificate operator %[2]s --days 7305 && "+
+		"run this in the directory of `eider cluster init`, and try again: `%[5]s && "+
 		"%[4]s create secret generic %[3]s --dry-run=client -o yaml "+
 		"$(printf -- '--from-file=%%s ' secret.key* tls/ca.pem tls/node-* tls/operator-%[2]s.*) | %[4]s apply -f -`",
-		purpose, operatorName, p.nodeSecret(), p.kubectl())
+		purpose, operatorName, p.nodeSecret(), p.kubectl(), issue)
 }
 
 func exists(path string) bool {

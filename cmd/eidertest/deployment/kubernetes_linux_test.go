@@ -185,7 +185,7 @@ func (k *kubernetes) renewCertificates() {
 	k.refused(upgradeRelease+" --set replicas=11", "no certificate for the pod eider-9")
 }
 
-// recoverQuorum loses two of three volumes.
+// recoverQuorum first stops two of three pods, and then loses their volumes.
 func (k *kubernetes) recoverQuorum() {
 	k.run(`kubectl -n dns scale statefulset eider --replicas=1
 kubectl -n dns delete pod eider-1 eider-2 --now --ignore-not-found`)
@@ -193,8 +193,10 @@ kubectl -n dns delete pod eider-1 eider-2 --now --ignore-not-found`)
 	// Without a leader, nothing confirms that the volumes are useless.
 	k.refused(upgradeRelease, "kubectl -n dns delete pvc data-eider-1 data-eider-2")
 
-	k.run(`kubectl -n dns delete pvc data-eider-1 data-eider-2
-kubectl -n dns scale statefulset eider --replicas=3`)
+	k.run("kubectl -n dns scale statefulset eider --replicas=3")
+	k.requireVoters("dns", 3)
+
+	k.manual("lost volumes")
 	k.await(kubernetesBlock(k.t, "lost quorum"), "eider cluster recover --yes -n eider-0")
 	k.manual("recover")
 	k.requireVoters("dns", 3)
