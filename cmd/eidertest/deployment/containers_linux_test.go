@@ -59,7 +59,8 @@ func TestLongManualContainers(t *testing.T) {
 		strings.ReplaceAll(load, "1.7.0", "1.7.1"),
 		// If the new image rejects the configuration, no node is restarted.
 		"started() { podman inspect --format '{{.State.Running}} {{.State.StartedAt}}' ns1 ns2 ns3; }; before=$(started)",
-		`sed -i 's/"cluster"/"auto_zoen": true, &/' $volumes/ns*-config/_data/cluster-config.json`, upgrade,
+		`sed -i 's/"cluster"/"auto_zoen": true, &/' $volumes/ns*-config/_data/cluster-config.json`,
+		strings.TrimSpace(upgrade) + " || echo stopped with status $?",
 		`[ "$(started)" = "$before" ] && echo untouched; sed -i 's/"auto_zoen": true, //' $volumes/ns*-config/_data/cluster-config.json`,
 		upgrade, `echo images $(podman inspect --format '{{.ImageName}}' ns1 ns2 ns3 | grep -c 1.7.1)`, remove,
 		"podman exec ns1 eider record add more.example.org A 192.0.2.78",
@@ -75,7 +76,7 @@ func TestLongManualContainers(t *testing.T) {
 	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
 
 	output := "\n" + string(out)
-	for _, want := range []string{"keys of the CA: ./eider-ca/_data/tls/ca.key", "untouched", "images 3"} {
+	for _, want := range []string{"keys of the CA: ./eider-ca/_data/tls/ca.key", "stopped with status 1", "untouched", "images 3"} {
 		assert.Contains(t, output, "\n"+want+"\n")
 	}
 	assert.Equal(t, 2, strings.Count(output, "\n192.0.2.77\n"), output)

@@ -116,10 +116,11 @@ func TestManualInstall(t *testing.T) {
 
 	for _, tt := range tests {
 		run(sameShell, tt.breakScript)
-		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+
-			"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
+		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo status: $?; "+
+			"echo starts: $(for host in "+strings.Join(hosts, " ")+"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
 		assert.LessOrEqual(t, strings.Count(out, "+ ssh 192.0.2."), 1+len(hosts), "%s:\n%s", tt.rule, out)
 		assert.Contains(t, out, tt.wantOutput, tt.rule)
+		assert.Contains(t, out, "\nstatus: 1\n", tt.rule)
 		assert.Contains(t, out, "\nstarts: "+tt.starts+"\n", tt.rule)
 
 		out = run(sameShell, tt.repairScript)
