@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -100,7 +101,10 @@ type fakeCluster struct {
 	refuses     string // the ID of a node that it does not remove
 	failsLate   bool   // each removal reports an error after it has happened
 
-	removed []string
+	responders map[string]string // the ID of the node that responds at the address of a surplus pod
+	connected  string            // the responder of the last connection
+
+	removed []string // a node that has left by itself has the suffix "(left)"
 }
 
 func (f *fakeCluster) Close() {}
@@ -113,7 +117,7 @@ func (f *fakeCluster) Wait(context.Context, client.WaitFor) (client.ClusterStatu
 }
 
 func (f *fakeCluster) Status(context.Context) (client.NodeStatus, error) {
-	return client.NodeStatus{Left: f.left}, nil
+	return client.NodeStatus{ID: f.connected, Left: f.left}, nil
 }
 
 func (f *fakeCluster) Members(context.Context) (members client.Members, err error) {
@@ -141,6 +145,12 @@ func (f *fakeCluster) ChangeMembers(_ context.Context, op client.MemberOp) (clie
 	return client.MemberResult{}, nil
 }
 
+func (f *fakeCluster) Leave(context.Context) (client.MemberResult, error) {
+	f.members = slices.DeleteFunc(f.members, func(id string) bool { return id == f.connected })
+	f.removed = append(f.removed, f.connected+"(left)")
+	return client.MemberResult{}, nil
+}
+
 // newPreparer returns the Job of the release eider in the namespace dns, without a mounted Secret. If cluster
 // is nil, a connection fails the test.
 func newPreparer(t *testing.T, replicas int, kubernetes *fakeKubernetes, cluster *fakeCluster) *Preparer {
@@ -156,8 +166,10 @@ func newPreparer(t *testing.T, replicas int, kubernetes *fakeKubernetes, cluster
 		Kubernetes: &Kubernetes{URL: server.URL, Namespace: "dns", Client: server.Client()},
 		TLSDir:     t.TempDir(),
 		Printf:     t.Logf,
-		Connect: func(context.Context, []string) (Cluster, error) {
+		Connect: func(_ context.Context, addresses []string) (Cluster, error) {
 			require.NotNil(t, cluster, "the Job connects to the cluster")
+			pod, _, _ := strings.Cut(addresses[0], ".")
+			cluster.connected = cluster.responders[pod]
 			return cluster, nil
 		},
 	}

@@ -21,6 +21,7 @@ type Cluster interface {
 	Status(ctx context.Context) (client.NodeStatus, error)
 	Members(ctx context.Context) (client.Members, error)
 	ChangeMembers(ctx context.Context, op client.MemberOp) (client.MemberResult, error)
+	Leave(ctx context.Context) (client.MemberResult, error)
 	Close()
 }
 
@@ -32,9 +33,13 @@ func (p *Preparer) connect(ctx context.Context, pods int, purpose string) (Clust
 
 	var addresses []string
 	for ordinal := range pods {
-		addresses = append(addresses, net.JoinHostPort(p.host(ordinal), operatorPort))
+		addresses = append(addresses, p.operatorAddress(ordinal))
 	}
 	return p.Connect(ctx, addresses)
+}
+
+func (r *Release) operatorAddress(ordinal int) string {
+	return net.JoinHostPort(r.host(ordinal), operatorPort)
 }
 
 // currentMembers returns the members as a leader with a quorum has them.
@@ -62,29 +67,66 @@ func (p *Preparer) removeMembers(ctx context.Context) error {
 		return err
 	}
 
-	var refusal error
-	var refused string
 	for {
 		members, err := currentMembers(ctx, cluster)
 		if err != nil {
 			return fmt.Errorf("cannot remove the nodes beyond %d replicas: %w; repair the pods, and try again", p.Replicas, err)
 		}
-
-		// A removal can succeed although it reports an error, as when it ends the term of the leader.
-		id, found := p.highestSurplusMember(members)
-		switch {
-		case !found:
+		ordinal, found := p.highestSurplusMember(members)
+		if !found {
 			return nil
-		case id == refused:
-			return fmt.Errorf("the cluster refuses to remove node %s: %w; repair the pods, and try again", id, refusal)
 		}
 
-		if _, refusal = cluster.ChangeMembers(ctx, client.MemberOp{Kind: clusterinfo.MemberRemove, ID: id}); refusal != nil {
-			refused = id
-			continue
+		if err := p.removeMember(ctx, cluster, ordinal); err != nil {
+			return fmt.Errorf("the cluster refuses to remove node %s: %w; repair the pods, and try again", p.pod(ordinal), err)
 		}
-		p.Printf("removed node %s from the cluster; its volume stays", id)
+		p.Printf("removed node %s from the cluster; its volume stays", p.pod(ordinal))
 	}
+}
+
+// removeMember lets a node leave, or else removes it. A node that leaves stops at once. One that is removed needs
+// some seconds to notice that, in which the Service still sends it queries, and it denies new names.
+func (p *Preparer) removeMember(ctx context.Context, cluster Cluster, ordinal int) error {
+	if p.askToLeave(ctx, ordinal) {
+		return nil
+	}
+
+	id := p.pod(ordinal)
+	_, refusal := cluster.ChangeMembers(ctx, client.MemberOp{Kind: clusterinfo.MemberRemove, ID: id})
+	if refusal == nil {
+		return nil
+	}
+
+	// A removal can succeed although it reports an error, as when it ends the term of the leader.
+	if members, err := currentMembers(ctx, cluster); err == nil && !hasJoined(members, id) {
+		return nil
+	}
+	return refusal
+}
+
+// askToLeave reports whether the node of a pod has left the cluster on request.
+func (p *Preparer) askToLeave(ctx context.Context, ordinal int) bool {
+	limited, cancel := context.WithTimeout(ctx, surplusPodTimeout)
+	defer cancel()
+	node, err := p.Connect(limited, []string{p.operatorAddress(ordinal)})
+	if err != nil {
+		return false
+	}
+	defer node.Close()
+
+	// The name may still lead to a former address of the pod, which another node has now.
+	if status, err := node.Status(limited); err != nil || status.ID != p.pod(ordinal) {
+		return false
+	}
+
+	leaving, cancelLeaving := context.WithTimeout(ctx, leaderTimeout)
+	defer cancelLeaving()
+	_, err = node.Leave(leaving)
+	return err == nil
+}
+
+func hasJoined(members []clusterinfo.Member, id string) bool {
+	return slices.ContainsFunc(members, func(m clusterinfo.Member) bool { return m.In && m.ID == id })
 }
 
 // removeMembersWithoutPods removes the nodes that `kubectl scale` has left behind, or that have joined just
@@ -111,9 +153,8 @@ func (p *Preparer) awaitStartingPods(ctx context.Context, cluster Cluster) error
 		isStarting := func(pod object) bool {
 			ordinal, isOwn := p.ordinalOfPod(pod.Metadata.Name)
 			mayRun := pod.Spec.Host != "" && pod.Metadata.DeletionTimestamp == ""
-			hasJoined := slices.ContainsFunc(members.Nodes, func(m clusterinfo.Member) bool { return m.In && m.ID == pod.Metadata.Name })
 			isSurplus := isOwn && p.isSurplus(ordinal)
-			return isSurplus && mayRun && !hasJoined
+			return isSurplus && mayRun && !hasJoined(members.Nodes, pod.Metadata.Name)
 		}
 		if !slices.ContainsFunc(pods, isStarting) || !sleep.For(ctx, pollInterval) {
 			break
@@ -122,9 +163,9 @@ func (p *Preparer) awaitStartingPods(ctx context.Context, cluster Cluster) error
 	return nil
 }
 
-// highestSurplusMember returns the member with the highest ordinal that the new number of replicas excludes.
+// highestSurplusMember returns the highest ordinal of a member that the new number of replicas excludes.
 // It skips the nodes that a recovery has dropped, whose entries protect their claims.
-func (r *Release) highestSurplusMember(members []clusterinfo.Member) (id string, found bool) {
+func (r *Release) highestSurplusMember(members []clusterinfo.Member) (highest int, found bool) {
 	var surplus []int
 	for _, member := range members {
 		if ordinal, isPod := r.ordinalOfPod(member.ID); isPod && member.In && r.isSurplus(ordinal) {
@@ -133,7 +174,7 @@ func (r *Release) highestSurplusMember(members []clusterinfo.Member) (id string,
 	}
 
 	if len(surplus) == 0 {
-		return "", false
+		return 0, false
 	}
-	return r.pod(slices.Max(surplus)), true
+	return slices.Max(surplus), true
 }

@@ -23,6 +23,8 @@ const (
 	pollInterval = 500 * time.Millisecond
 	// leaderTimeout outlasts an election, and the restart of a pod.
 	leaderTimeout = time.Minute
+	// surplusPodTimeout is the time for a pod to respond before its node is removed without it.
+	surplusPodTimeout = 5 * time.Second
 	// joinTimeout outlasts the start of a pod, and the time for which the DNS of Kubernetes caches its absence.
 	joinTimeout = time.Minute
 )

@@ -107,6 +107,11 @@ func TestFewerReplicasRemoveTheHighestNodesFirst(t *testing.T) {
 		wantRemoved, wantError string
 	}{
 		{name: "five to one", from: 5, to: 1, members: five, wantRemoved: "eider-4 eider-3 eider-2 eider-1"},
+		{
+			name: "running nodes leave", from: 5, to: 3, members: five,
+			cluster:     fakeCluster{responders: map[string]string{"eider-3": "eider-3", "eider-4": "eider-0"}},
+			wantRemoved: "eider-4 eider-3(left)",
+		},
 		{name: "a repetition", from: 5, to: 3, members: "eider-0 eider-1 eider-2 eider-3", wantRemoved: "eider-3"},
 		{name: "numbers, not text", from: 11, to: 9, members: "eider-0 eider-10 eider-9", wantRemoved: "eider-10 eider-9"},
 		{name: "voters without a pod", from: 3, to: 1, members: five, wantRemoved: "eider-4 eider-3 eider-2 eider-1"},
