@@ -225,9 +225,9 @@ func TestErrorsInsideListsNameTheirPlace(t *testing.T) {
 		{rule: "an element", path: powerDNSZones, body: zoneWith(`["192.0.2.1"]`), want: "rrsets.0.records.0: unexpected JSON string"},
 		{rule: "no list", path: powerDNSZones, body: zoneWith(`{}`), want: "rrsets.0.records: unexpected JSON object"},
 		{rule: "a member of a later step", path: changes, body: `{"ops":[{},{"name":1}]}`, want: "ops.1.name: unexpected JSON number"},
-		{rule: "an unknown member of a step", path: changes, body: `{"ops":[{"nmae":"a"}]}`, want: "unknown member"},
-		{rule: "an unknown member of a condition", path: changes, body: `{"expect":[{"nmae":"a"}]}`, want: "unknown member"},
-		{rule: "an unknown member of a record", path: "/eider/v1/parse", body: `{"records":[{"nmae":"a"}]}`, want: "unknown member"},
+		{rule: "an unknown member of a step", path: changes, body: `{"ops":[{"nick":"a"}]}`, want: "unknown member"},
+		{rule: "an unknown member of a condition", path: changes, body: `{"expect":[{"nick":"a"}]}`, want: "unknown member"},
+		{rule: "an unknown member of a record", path: "/eider/v1/parse", body: `{"records":[{"nick":"a"}]}`, want: "unknown member"},
 	}
 
 	for _, tt := range tests {

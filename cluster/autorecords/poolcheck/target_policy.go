@@ -159,7 +159,8 @@ func (tp *TargetPolicy) checkAddress(target netip.AddrPort, a netip.Addr, own No
 		return nil
 	}
 	return fmt.Errorf("%s: %w unless check_allow contains it: it is %s; %s",
-		describeAddress(target.Addr(), a), ErrForbidden, description, tp.advice(config.CheckTarget{Prefix: netip.PrefixFrom(a, a.BitLen())}))
+		describeAddress(target.Addr(), a), ErrForbidden, description,
+		tp.advice(config.CheckTarget{Prefix: netip.PrefixFrom(a, a.BitLen())}))
 }
 
 // advice returns the command that allows a further target. It repeats the current list, which it replaces.

@@ -104,7 +104,8 @@ func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
 	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) {
 		return nil
 	}
-	if v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || isExcluded(v, h.zone) || !t.restrictions.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
+	isCatalog := v.ZoneSetting(h.zone, record.ZoneCatalog) != nil
+	if isCatalog || isExcluded(v, h.zone) || !t.restrictions.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
 		return nil
 	}
 	for generator := range v.AddressSourcesAt(source, h.name) {

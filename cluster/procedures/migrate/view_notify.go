@@ -128,7 +128,9 @@ func (im *Importer) reachesOtherViews(ctx context.Context, z *plan.Zone, resolve
 
 	isStranger := func(addr netip.Addr) bool {
 		isCovered := slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return r.Key != "" && hasAddress(r.Prefixes, addr) })
-		isClient := slices.ContainsFunc(z.Versions, func(version plan.ClientViewVersion) bool { return version.View.Clients.Contains(addr) })
+		isClient := slices.ContainsFunc(z.Versions, func(version plan.ClientViewVersion) bool {
+			return version.View.Clients.Contains(addr)
+		})
 		return isCovered && !isClient && !slices.ContainsFunc(notified, func(t notify.Target) bool { return t.Addr.Addr() == addr })
 	}
 
