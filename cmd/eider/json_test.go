@@ -23,6 +23,8 @@ var withoutJSON = map[string]string{
 	"completion":    "it prints a shell script",
 	"connection":    "it is a help topic",
 	"man":           "it writes files",
+
+	"cluster prepare-chart": "it writes the log of a Job",
 }
 
 func TestCommandsThatPrintDataHaveJSON(t *testing.T) {

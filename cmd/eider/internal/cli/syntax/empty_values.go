@@ -46,6 +46,8 @@ var limitingFlags = map[string][]string{
 	"setup":          {"dir", "from"},
 	"cluster invite": {"replace"},
 	"cluster rekey":  {"stolen"},
+
+	"cluster prepare-chart": {"name", "cluster", "tls-dir", "node-secret", "key-secret"},
 }
 
 // withoutEmptyValues returns the words of the flags of a command, except for those that an empty value
