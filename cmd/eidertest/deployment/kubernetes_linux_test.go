@@ -44,6 +44,7 @@ func TestLongKubernetes(t *testing.T) {
 		k.giveAddresses()
 		k.renewCertificates()
 		k.recoverQuorum()
+		k.replaceRemovedPod()
 		traffic.requireNamesAt("eider-1")
 	})
 	k.step("upgrade from 1.7.0", (*kubernetes).upgradeEarlierRelease)
@@ -80,6 +81,12 @@ func (k *kubernetes) install() *serviceClient {
 
 	k.run("kubectl -n dns rollout status statefulset/eider")
 	k.refused(upgradeRelease+" --set 'sync.rules={--allow nothing}'", "eider.json:")
+	k.run("kubectl -n dns logs job/eider-sync -c sync | grep nothing")
+
+	const withOwnKey = upgradeRelease + " --set sync.keys.ns2.secretName=ns2-tsig"
+	k.refused(withOwnKey, "cannot read the file of its secret")
+	k.run("kubectl -n dns create secret generic ns2-tsig --from-literal=secret=$(head -c 32 /dev/urandom | base64)")
+	assert.Contains(k.t, k.run(withOwnKey), "1 key to add")
 	return client
 }
 
@@ -199,6 +206,14 @@ kubectl -n dns delete pod eider-1 eider-2 --now --ignore-not-found`)
 	k.manual("lost volumes")
 	k.await(kubernetesBlock(k.t, "lost quorum"), "eider cluster recover --yes -n eider-0")
 	k.manual("recover")
+	k.requireVoters("dns", 3)
+}
+
+// replaceRemovedPod repairs a pod whose node was removed by hand.
+func (k *kubernetes) replaceRemovedPod() {
+	k.run(inFirstPod + "cluster remove --force eider-2")
+	k.await("kubectl -n dns get pod eider-2", "CrashLoopBackOff")
+	k.run("kubectl -n dns delete pvc/data-eider-2 pod/eider-2")
 	k.requireVoters("dns", 3)
 }
 

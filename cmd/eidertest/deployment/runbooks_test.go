@@ -60,7 +60,11 @@ var runbooks = map[string]string{
 	"upgrade: `the node was not restarted`":   "TestManualInstall",
 	"upgrade: `Job for eider.service failed`": "TestManualInstall",
 
-	"containers: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
+	"containers: Helm times out":                           "TestBootstrapWithExpectedCount",
+	"containers: Helm reports a failed hook":               "TestLongKubernetes",
+	"containers: the sync `cannot read the file":           "TestLongKubernetes",
+	"containers: a pod restarts repeatedly":                "TestLongKubernetes",
+	"containers: `the dry run has ended`":                  "- needs a provider's load balancer",
 	"containers: `forbidden: updates to statefulset spec`": "- needs a real API server",
 	"containers: port 853 refuses":                         "TestLongAPIServer",
 	"containers: a load balancer remains `<pending>`":      "- needs a provider's load balancer",
