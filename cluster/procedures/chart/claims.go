@@ -41,7 +41,7 @@ func (p *Preparer) deleteFormerClaims(ctx context.Context, running int, claims m
 // selectRemovedNodes returns those of the ordinals whose nodes the cluster has removed. It fails unless all
 // others are members, whose pods simply continue with their data.
 //
-// That a node is no member proves nothing: after a recovery, its claim may have the only copy of some changes.
+// Absence from the members proves nothing: after a recovery, such a claim may have the only copy of some changes.
 func (p *Preparer) selectRemovedNodes(ctx context.Context, running int, ordinals []int) (removed []int, err error) {
 	cluster, err := p.connect(ctx, running, "deleting the volumes of removed nodes")
 	if err != nil {

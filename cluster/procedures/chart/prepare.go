@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// pollInterval is the pause between two looks at a state that the Job waits for.
+	// pollInterval is the pause between two checks of a state that the Job waits for.
 	pollInterval = 500 * time.Millisecond
 	// leaderTimeout outlasts an election, and the restart of a pod.
 	leaderTimeout = time.Minute
