@@ -3,7 +3,7 @@
 # Each node writes daily backups to /var/lib/eider/backups in its volume. Copy them elsewhere: `down -v` deletes them.
 
 x-node: &node
-  image: eider:${VERSION:?set the version, for example VERSION=1.7.0}
+  image: eider:${VERSION:?set the version, for example VERSION=1.8.0}
   # After a reboot, podman-restart.service starts the containers with this policy.
   restart: always
   # A node needs no capabilities and only writes to its volume and /tmp.

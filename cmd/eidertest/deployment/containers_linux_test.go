@@ -14,6 +14,13 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
+const (
+	// manualVersion is the version in the commands of the manual.
+	manualVersion = "1.8.0"
+	// nextVersion is the target of an upgrade from it.
+	nextVersion = "1.8.1"
+)
+
 // The commands of docs/containers.md start a single node and a cluster, upgrade the cluster and
 // remove a node, with podman and with examples/compose.yaml.
 func TestLongManualContainers(t *testing.T) {
@@ -30,13 +37,13 @@ func TestLongManualContainers(t *testing.T) {
 	compose := blocks[2]
 	podman := blocks[3]
 	change := blocks[4]
-	upgrade := strings.ReplaceAll(ManualBlock(t, "upgrade containers:"), "1.7.0", "1.7.1")
+	upgrade := strings.ReplaceAll(ManualBlock(t, "upgrade containers:"), manualVersion, nextVersion)
 	remove := blocks[5]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
 
 	dir := t.TempDir()
-	makeImage(t, dir, "1.7.0")
-	makeImage(t, dir, "1.7.1")
+	makeImage(t, dir, manualVersion)
+	makeImage(t, dir, nextVersion)
 	examples, err := filepath.Abs("../../../examples")
 	require.NoError(t, err)
 	require.NoError(t, os.Symlink(examples, filepath.Join(dir, "examples")))
@@ -56,13 +63,13 @@ func TestLongManualContainers(t *testing.T) {
 		}),
 		"volumes=$(podman volume inspect eider-ca --format '{{.Mountpoint}}' | sed 's,/eider-ca/.*,,')",
 		"echo keys of the CA: $(cd $volumes && find . -name ca.key)",
-		strings.ReplaceAll(load, "1.7.0", "1.7.1"),
+		strings.ReplaceAll(load, manualVersion, nextVersion),
 		// If the new image rejects the configuration, no node is restarted.
 		"started() { podman inspect --format '{{.State.Running}} {{.State.StartedAt}}' ns1 ns2 ns3; }; before=$(started)",
 		`sed -i 's/"cluster"/"auto_zoen": true, &/' $volumes/ns*-config/_data/cluster-config.json`,
 		strings.TrimSpace(upgrade) + " || echo stopped with status $?",
 		`[ "$(started)" = "$before" ] && echo untouched; sed -i 's/"auto_zoen": true, //' $volumes/ns*-config/_data/cluster-config.json`,
-		upgrade, `echo images $(podman inspect --format '{{.ImageName}}' ns1 ns2 ns3 | grep -c 1.7.1)`, remove,
+		upgrade, `echo images $(podman inspect --format '{{.ImageName}}' ns1 ns2 ns3 | grep -c ` + nextVersion + `)`, remove,
 		"podman exec ns1 eider record add more.example.org A 192.0.2.78",
 		"echo removed $(dig @127.0.0.1 -p 5302 +short more.example.org A)",
 	}, "\n")

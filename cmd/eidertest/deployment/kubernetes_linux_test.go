@@ -18,9 +18,7 @@ import (
 )
 
 const (
-	// manualVersion is the version in the commands of the manual.
-	manualVersion = "1.7.0"
-	chartArchive  = "eider-" + manualVersion + "-chart.tgz"
+	chartArchive = "eider-" + manualVersion + "-chart.tgz"
 
 	upgradeRelease = "helm upgrade eider " + chartArchive + " -n dns -f values.yaml"
 	inFirstPod     = "kubectl -n dns exec eider-0 -- eider "

@@ -32,7 +32,7 @@ func makePackages(t *testing.T) (dist string) {
 	defer packageCache.Unlock()
 	if packageCache.dist == "" {
 		packed := filepath.Join(filepath.Dir(Binary), "packages")
-		out, err := exec.Command("make", "-C", "../../..", "packages", "VERSION=v1.7.0", "DIST="+packed,
+		out, err := exec.Command("make", "-C", "../../..", "packages", "VERSION=v"+manualVersion, "DIST="+packed,
 			"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()
 		require.NoError(t, err, "make packages: %v\n%s", err, out)
 		packageCache.dist = packed
@@ -132,7 +132,7 @@ func TestLongPackagesPassLinters(t *testing.T) {
 
 	// The expected findings also cause a nonzero status.
 	out, _ := exec.Command("lintian", "--no-cfg",
-		"--allow-root", filepath.Join(dist, "eider_1.7.0_"+runtime.GOARCH+".deb")).CombinedOutput()
+		"--allow-root", filepath.Join(dist, "eider_"+manualVersion+"_"+runtime.GOARCH+".deb")).CombinedOutput()
 	found := 0
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
