@@ -2,9 +2,12 @@ package endpoint
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"net"
+	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/store"
@@ -31,7 +34,10 @@ type Prefilter struct {
 	required []byte   // in lower case
 	labels   [][]byte // the parts of required between dots
 
-	mayBeInIPv4, mayBeInIPv6 bool // required has only the characters of such an address
+	// An IPv4 address can contain required only if one of its bytes has the longest of the labels in its
+	// decimal form. mayMatchByte is true for these bytes.
+	mayMatchByte [256]bool
+	mayBeInIPv6  bool // required has only the characters of such an address
 
 	text    []byte // reused buffer
 	skipped int
@@ -40,12 +46,17 @@ type Prefilter struct {
 // NewPrefilter returns the Prefilter for a search text, which may have wildcards.
 func NewPrefilter(q string) Prefilter {
 	required := requiredText(q)
-	return Prefilter{
+	p := Prefilter{
 		required:    []byte(required),
 		labels:      bytes.Split([]byte(required), []byte(".")),
-		mayBeInIPv4: strings.Trim(required, "0123456789.") == "",
 		mayBeInIPv6: strings.Trim(required, "0123456789abcdef:.") == "",
 	}
+
+	longest := string(slices.MaxFunc(p.labels, func(a, b []byte) int { return cmp.Compare(len(a), len(b)) }))
+	for value := range p.mayMatchByte {
+		p.mayMatchByte[value] = strings.Contains(strconv.Itoa(value), longest)
+	}
+	return p
 }
 
 // Skipped returns the number of RRsets that SkipsZone and Candidates have omitted.
@@ -143,10 +154,7 @@ var isPlainInKey = func() (table [256]bool) {
 
 // passesData reports whether the data of a record may match.
 func (p *Prefilter) passesData(t record.Type, data []byte) bool {
-	switch {
-	case t == record.TypeA && len(data) == net.IPv4len && !p.mayBeInIPv4:
-		return false
-	case t == record.TypeAAAA && len(data) == net.IPv6len && !p.mayBeInIPv6:
+	if p.rejectsAddress(t, data) {
 		return false
 	}
 
@@ -155,6 +163,19 @@ func (p *Prefilter) passesData(t record.Type, data []byte) bool {
 
 	hasReadableForm := bytes.IndexByte(p.text, '\\') >= 0 || bytes.Contains(p.text, []byte("xn--"))
 	return hasReadableForm || bytes.Contains(p.text, p.required)
+}
+
+// rejectsAddress reports whether a record is an address that cannot match, without formatting it.
+func (p *Prefilter) rejectsAddress(t record.Type, data []byte) bool {
+	switch {
+	case t == record.TypeA && len(data) == net.IPv4len:
+		return !slices.ContainsFunc(data, func(value byte) bool { return p.mayMatchByte[value] })
+	case t == record.TypeAAAA && len(data) == net.IPv6len:
+		needsDot := len(p.labels) > 1
+		hasDots := netip.AddrFrom16([net.IPv6len]byte(data)).Is4In6() // as in ::ffff:192.0.2.1
+		return !p.mayBeInIPv6 || (needsDot && !hasDots)
+	}
+	return false
 }
 
 // hasOneNotation reports whether all interfaces write the data of a common type alike, except for
