@@ -56,7 +56,7 @@ const (
 	asNote    // never among the warnings of a response, but in the note of its result
 	asLast    // with asNote: a note has only the first such finding, after all others
 	asWarning // only for callers that collect warnings, and only caused by ops on whole zones
-	inLoads   // a load of an existing zone triggers it for each RRset, like the checks ofRecords
+	inLoads   // a load of an existing zone triggers it for each changed RRset, like the checks ofRecords
 	inParent  // a change of a zone causes it in the parent zone; the focus is the changed zone
 
 	ofRecords    // the check judges an addition, and runs for each op that triggers it

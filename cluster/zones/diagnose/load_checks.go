@@ -36,7 +36,7 @@ func findSlowPools(e *examination) {
 }
 
 // watchLoadedRecords runs the checks ofRecords and inLoads for a load of an existing zone, as if its commit
-// had an op for each RRset. change and commit are the indexes of that op, which must be located.
+// had an op for each RRset that it changes. change and commit are the indexes of that op, which must be located.
 func (w *Watch) watchLoadedRecords(change, commit int) {
 	e := &w.e
 	load := &e.change.Ops[commit]
@@ -47,6 +47,7 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 	counts := e.additions
 	defer func() { e.additions = counts }()
 
+	zoneID := e.zone.ID
 	var op record.Op
 	for set := range e.loadedRRsets(load.Load) {
 		// These records differ in each version.
@@ -54,17 +55,18 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 			continue
 		}
 
+		// An unchanged RRset adds no record, and its name already exists, so no check can report it.
+		e.buf = set.Name.AppendKey(e.buf[:0])
+		if hasSameRecords(e.view.Get(zoneID, e.buf, set.Type), set.Data) {
+			continue
+		}
+
 		op = record.ReplaceOp(load.Name, set.Name, set.Type, set.TTL, set.Data...)
 		e.locate(&op)
 		e.additions = additionCounts{} // the op has the whole RRset
 
-		places := ofRecords | inLoads
-		if hasSameRecords(e.storedAtOwner(&op, op.Type), op.Data) { // the checks ofRecords judge only additions
-			places = inLoads
-		}
-
 		for k := range checks {
-			if checks[k].places&places == 0 {
+			if checks[k].places&(ofRecords|inLoads) == 0 {
 				continue
 			}
 			focus, ok := checks[k].trigger(e, &op)
