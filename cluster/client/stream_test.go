@@ -22,6 +22,7 @@ func TestStreamIsCompleteOnlyWithItsLastLine(t *testing.T) {
 		{name: "no item", body: end},
 		{name: "more items than the buffer holds", body: strings.Repeat(item, 10_000) + end, items: 10_000},
 		{name: "an item longer than the buffer", body: longItem + end, items: 1},
+		{name: "a part of an item longer than the buffer", body: longItem[:len(longItem)-10], failure: "interrupted"},
 		{name: "no last line", body: item + item, items: 2, failure: "interrupted"},
 		{name: "a part of an item", body: item + item[:10], items: 1, failure: "interrupted"},
 		{name: "a part of the last line", body: item + end[:7], items: 1, failure: "interrupted"},

@@ -126,7 +126,7 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 			}
 			return each(r)
 		})
-	}, printRecord)
+	}, new(recordPrinter).print)
 
 	if err == nil && omitted > 0 {
 		output.Notice(c, "this list omits %s of the types RRSIG, NSEC and NSEC3; select these with --type",
@@ -135,9 +135,20 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 	return n, err
 }
 
-func printRecord(w io.Writer, r history.Record) error {
-	ttl := strconv.FormatUint(uint64(r.TTL), 10)
-	_, err := io.WriteString(w, r.Name+"\t"+ttl+"\tIN\t"+r.Type+"\t"+r.RData+ownershipComment(r.OwnerID, r.Expires)+"\n")
+// recordPrinter prints records as lines of a zone file.
+type recordPrinter struct {
+	line []byte // reused, since a list can have millions of lines
+}
+
+func (p *recordPrinter) print(w io.Writer, r history.Record) error {
+	p.line = append(p.line[:0], r.Name...)
+	p.line = append(p.line, '\t')
+	p.line = strconv.AppendUint(p.line, uint64(r.TTL), 10)
+	for _, part := range []string{"\tIN\t", r.Type, "\t", r.RData, ownershipComment(r.OwnerID, r.Expires), "\n"} {
+		p.line = append(p.line, part...)
+	}
+
+	_, err := w.Write(p.line)
 	return err
 }
 

@@ -223,7 +223,7 @@ func (t *typedConsole) list(ctx context.Context, line string) error {
 		if t.c.Bool("json") {
 			return output.JSON(t.c, r)
 		}
-		return printRecord(columns, r)
+		return new(recordPrinter).print(columns, r)
 	})
 	if err := columns.Flush(); err != nil {
 		return err
