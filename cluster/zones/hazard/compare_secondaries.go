@@ -146,7 +146,8 @@ func (s *Step) exposuresOf(apex record.Name) (harms []operator.Harm) {
 			continue
 		}
 
-		remedy := "use the secondary only for public zones (for a private one, `eider connect` prints a restriction)"
+		remedy := "keep the secondary out of the zone's setting notify, as with notify=off, which also overrides the template * " +
+			"(for a private zone, `eider connect` prints a restriction)"
 		if followsCatalog {
 			remedy = "keep private zones out of catalogs with `eider zone set ZONE member= feed=off`"
 		}
@@ -174,7 +175,7 @@ func (s *Step) lossesOf(apex record.Name) (harms []operator.Harm) {
 			continue
 		}
 
-		if why := s.After.obstacle(addr, s.After.keysOf(addr, known, apex), apex); why != "" {
+		if why := s.newObstacle(before, addr, known, apex); why != "" {
 			harms = append(harms, operator.Harm{
 				Hazard: operator.Secondary, Secondary: addr,
 				Effect: fmt.Sprintf("the secondary %v %s", notify.Target{Addr: addr}, why),
@@ -183,6 +184,36 @@ func (s *Step) lossesOf(apex record.Name) (harms []operator.Harm) {
 		}
 	}
 	return harms
+}
+
+// newObstacle returns the obstacle that a secondary of the side before has after the step, or "". known are
+// the servers that either side lists for the zone.
+//
+// A server that is listed without a key may share the key of another server, but need not have it. So such
+// a key is no substitute for a rule that has admitted the server without that key.
+func (s *Step) newObstacle(before *Side, addr netip.AddrPort, known []notify.Target, apex record.Name) string {
+	keys := s.After.keysOf(addr, known, apex)
+	if why := s.After.obstacle(addr, keys, apex); why != "" || !slices.Contains(keys, "") {
+		return why
+	}
+
+	isOfOthers := func(key record.Name) bool {
+		if key == "" {
+			return false
+		}
+		holders := slices.Concat(before.holdersOfKey(key, known), s.After.holdersOfKey(key, known))
+		return len(holders) > 0 && !slices.Contains(holders, addr)
+	}
+	why := s.After.obstacle(addr, slices.DeleteFunc(keys, isOfOthers), apex)
+	if why == "" {
+		return ""
+	}
+
+	formerKeys := slices.DeleteFunc(before.keysOf(addr, known, apex), isOfOthers)
+	if before.obstacle(addr, formerKeys, apex) != "" {
+		return "" // it has depended on the key of another server before
+	}
+	return why
 }
 
 // withdrawalsOf returns a harm for each secondary that deletes a zone, since that moves to a catalog which

@@ -15,13 +15,35 @@ import (
 
 // connectionsOf returns the servers that `eider connect` has set up for a zone or a catalog.
 func (s *Side) connectionsOf(apex record.Name) []notify.Connection {
+	return s.connectionsByZone()[apex]
+}
+
+func (s *Side) connectionsByZone() map[record.Name][]notify.Connection {
 	if s.connections == nil {
 		s.connections = map[record.Name][]notify.Connection{}
 		for _, c := range notify.StoredConnections(s) {
 			s.connections[c.Zone] = append(s.connections[c.Zone], c)
 		}
 	}
-	return s.connections[apex]
+	return s.connections
+}
+
+// holdersOfKey returns the addresses to which some listed servers, or the connections of any zone, tie a key.
+func (s *Side) holdersOfKey(key record.Name, servers []notify.Target) (addrs []netip.AddrPort) {
+	for _, to := range servers {
+		if to.Key == key {
+			addrs = append(addrs, to.Addr)
+		}
+	}
+
+	for _, connections := range s.connectionsByZone() {
+		for _, c := range connections {
+			if c.Key == key {
+				addrs = append(addrs, c.Addrs...)
+			}
+		}
+	}
+	return addrs
 }
 
 // listedServers returns the servers that are meant to be secondaries of a zone. Those of a catalog get

@@ -115,6 +115,48 @@ func TestPrivateZoneMustNotGetASecondary(t *testing.T) {
 	})
 }
 
+func TestKeyOfAnotherServerIsNoSubstitute(t *testing.T) {
+	loss := []string{"secondary [shop.test.]"}
+	byAddress := adding(transfer(`"prefixes":["198.51.100.9/32"]`))
+	byKey := adding(transfer(key))
+	alone := setting("shop.test", "notify=198.51.100.9")
+	withOther := setting("shop.test", "notify=198.51.100.9,192.0.2.53%k")
+
+	runSecondaryCases(t, []secondaryCase{
+		{rule: "the key of a target", setUp: []action{byAddress, byKey, withOther}, change: removing(1), want: loss},
+		{rule: "the key of a connection", setUp: []action{byAddress, byKey, alone, storingConnection}, change: removing(1), want: loss},
+		{
+			rule:   "the key of a catalog's target",
+			setUp:  []action{byAddress, alone, withCatalog, adding(ofMembers), joining},
+			change: removing(1), want: loss,
+		},
+		{
+			rule: "the key of a connection for another zone",
+			setUp: []action{
+				adding(ruleFor("a.test", "transfer", `"prefixes":["198.51.100.9/32"]`)), adding(ruleFor("*", "transfer", key)),
+				storingConnection, creating("a.test", "notify=198.51.100.9"),
+			},
+			change: removing(1), want: []string{"secondary [a.test.]"},
+		},
+		{
+			rule: "a shared key loses its rule", setUp: []action{byKey, adding(transfer(elsewhere)), withOther},
+			change: removing(1), want: loss,
+		},
+		{
+			rule: "a private zone may still reach it by that key", setUp: []action{adding(query(office)), byKey, notifying},
+			change: withOther, want: exposureOfShop(true),
+		},
+
+		{rule: "a fresh key", setUp: []action{byAddress, byKey, withOther, adding(transfer(`"key":"other"`))}, change: removing(1)},
+		{rule: "its key gets a second server", setUp: []action{byKey, alone}, change: withOther},
+		{
+			rule:   "a key that it is also listed with",
+			setUp:  []action{byAddress, byKey, withOther, creating("one.invalid", "catalog=producer", "notify=198.51.100.9%k"), joining},
+			change: removing(1),
+		},
+	})
+}
+
 func TestListedSecondaryMustKeepItsZone(t *testing.T) {
 	loss := []string{"secondary [shop.test.]"}
 	allowed := adding(transfer(key))

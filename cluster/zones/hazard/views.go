@@ -74,7 +74,7 @@ func (s *Step) findOtherViews(found *findings) {
 		found.add(operator.Harm{
 			Hazard: operator.Exposure,
 			Effect: fmt.Sprintf("clients of the view %s, such as %v, get the records that the view %s has in", was, client, is),
-			Remedy: "keep these clients in a view of their own",
+			Remedy: fmt.Sprintf("first remove these clients from the view %s, or keep them in a view of their own", is),
 		}, s.After.zonesWithRecordsIn(is)...)
 	}
 }

@@ -64,6 +64,9 @@ func TestClientMustNotFallIntoAnotherView(t *testing.T) {
 			harms := c.harmsOf(func() { tt.change(c) })
 
 			assert.Equal(t, exposureOfShop(tt.isHarm), summarize(harms))
+			for _, harm := range harms {
+				assert.Contains(t, harm.Remedy, "first remove these clients from the view office")
+			}
 		})
 	}
 }
