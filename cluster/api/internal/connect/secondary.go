@@ -103,7 +103,11 @@ func (a *attempt) allowRefresh(ctx context.Context, view store.Reader) error {
 	secondary := access.Client{Key: a.key, From: a.secondary.Addr()}
 	connected := a.rules[0].Zone
 	if !a.isCatalog {
-		if rules.MayQuery(secondary, connected.Key()) {
+		// A rule for its address does not suffice, since that may be removed when the clients move. But a key that
+		// the operator has restricted to TLS gets no needless rule without that restriction.
+		hasRule := slices.ContainsFunc(rules.RulesNaming(connected, access.Query), func(r access.Rule) bool { return r.Key == a.key })
+		wantsRule := rules.IsClosed(connected) && !hasRule && !a.needsTLS
+		if !wantsRule && rules.MayQuery(secondary, connected.Key()) {
 			return nil
 		}
 
