@@ -65,15 +65,17 @@ func (o *accessOps) parseDeclaredKeys(in []client.Key) (keys []*tsig.Key, _ erro
 }
 
 // EditDeclared applies the keys, views or rules of an edit, or their removal. detach is called before keys
-// are removed.
-func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, detach func([]record.Name) error) error {
+// are removed. A deleted zone whose last rule for queries leaves the file stays closed, since the gate would
+// otherwise refuse every sync. EditDeclared returns such zones.
+func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, detach func([]record.Name) error,
+) (closed []record.Name, _ error) {
 	if o.access == nil {
-		return errNoKeys
+		return nil, errNoKeys
 	}
 
 	view, err := o.LocalView()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer view.Close()
 
@@ -82,7 +84,7 @@ func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, d
 	case len(in.Keys) > 0:
 		list, err = o.declareKeys(ctx, view, in)
 	case len(in.RemoveKeys) > 0:
-		list, err = o.releaseKeys(ctx, view, in, detach)
+		list, closed, err = o.releaseKeys(ctx, view, in, detach)
 	case len(in.Views) > 0:
 		list, err = o.declareViews(ctx, view, in)
 	case len(in.RemoveViews) > 0:
@@ -90,15 +92,15 @@ func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, d
 	case len(in.Rules) > 0:
 		list, err = o.declareRules(ctx, view, in)
 	default:
-		list, err = o.releaseRules(ctx, view, in)
+		list, closed, err = o.releaseRules(ctx, view, in)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	// If the owner only adopts existing objects, the step writes none of them. The preconditions
 	// ensure that they are still those that it has compared.
-	return o.commitInSandbox(ctx, func(now store.Reader) (record.Change, error) {
+	return closed, o.commitInSandbox(ctx, func(now store.Reader) (record.Change, error) {
 		change, err := list.Change()
 		for _, counter := range []record.Setting{record.SettingAccess, record.SettingViews} {
 			change.Pre = append(change.Pre, record.SettingIs(counter, now.Setting(counter)))
@@ -153,17 +155,21 @@ func (o *accessOps) declareKeys(ctx context.Context, view store.Reader, in *clie
 }
 
 func (o *accessOps) releaseKeys(ctx context.Context, view store.Reader, in *client.DeclaredEdit, detach func([]record.Name) error,
-) (*declared.List, error) {
+) (_ *declared.List, closed []record.Name, _ error) {
 	list := declared.ReadKeys(view, o.access.Secret)
 	names, err := list.Release(in.Owner, in.RemoveKeys)
 	if err != nil || len(names) == 0 {
-		return list.List, err
+		return list.List, nil, err
 	}
 
-	if err := detach(names); err != nil {
-		return nil, err
+	closed, err = o.access.CloseDeletedZones(ctx, func(_ int, key record.Name) bool { return slices.Contains(names, key) })
+	if err != nil {
+		return nil, nil, err
 	}
-	return list.List, o.access.RemoveKeysWithRules(ctx, names)
+	if err := detach(names); err != nil {
+		return nil, nil, err
+	}
+	return list.List, closed, o.access.RemoveKeysWithRules(ctx, names)
 }
 
 func (o *accessOps) declareViews(ctx context.Context, view store.Reader, in *client.DeclaredEdit) (*declared.List, error) {
@@ -224,13 +230,19 @@ func (o *accessOps) declareRules(ctx context.Context, view store.Reader, in *cli
 	return list, o.access.ExchangeRules(ctx, added, replaced)
 }
 
-func (o *accessOps) releaseRules(ctx context.Context, view store.Reader, in *client.DeclaredEdit) (*declared.List, error) {
+func (o *accessOps) releaseRules(ctx context.Context, view store.Reader, in *client.DeclaredEdit,
+) (_ *declared.List, closed []record.Name, _ error) {
 	list := declared.Read(view)
 	removed, err := list.ReleaseRules(in.Owner, in.RemoveRules)
 	if err != nil || len(removed) == 0 {
-		return list, err
+		return list, nil, err
 	}
-	return list, o.access.ExchangeRules(ctx, nil, removed)
+
+	closed, err = o.access.CloseDeletedZones(ctx, func(id int, _ record.Name) bool { return slices.Contains(removed, id) })
+	if err != nil {
+		return nil, nil, err
+	}
+	return list, closed, o.access.ExchangeRules(ctx, nil, removed)
 }
 
 // AuditDeclared gives each object of an applied edit a line in the audit log, if the line of its change

@@ -145,13 +145,21 @@ func editDeclaredObjects(ctx context.Context, c *endpoint.Call, in *client.Decla
 		ctx = operator.WithConsent(ctx, operator.Secondary)
 	}
 
-	res, err := admin.InOneChange(ctx, c.Admin, func(ctx context.Context, sandbox *admin.Server) error {
-		return sandbox.EditDeclared(ctx, in, func(keys []record.Name) error { return connect.DetachKeys(ctx, sandbox, keys) })
+	var closed []record.Name
+	res, err := admin.InOneChange(ctx, c.Admin, func(ctx context.Context, sandbox *admin.Server) (err error) {
+		closed, err = sandbox.EditDeclared(ctx, in, func(keys []record.Name) error { return connect.DetachKeys(ctx, sandbox, keys) })
+		return err
 	})
-	if err == nil && res.Status == record.OK {
-		c.Admin.AuditDeclared(ctx, in, res.Index)
+	if err != nil || res.Status != record.OK {
+		return err
 	}
-	return err
+
+	c.Admin.AuditDeclared(ctx, in, res.Index)
+	for _, apex := range closed {
+		operator.Topic{Code: "queries_closed", Zone: apex.String()}.Warn(ctx, fmt.Sprintf(
+			"the deleted zone %v loses its last rule for queries; one that admits no client keeps it private if it returns", apex))
+	}
+	return nil
 }
 
 // editDeclaredZones makes one change for each zone. Its error lists the zones that were refused.

@@ -90,3 +90,33 @@ func (e *Editor) ExchangeRules(ctx context.Context, added []Rule, removed []int)
 	_, err := e.editAll(ctx, steps)
 	return err
 }
+
+// CloseDeletedZones prepares the removal of some rules, which willGo selects by their IDs and keys. Each deleted
+// zone that would lose its last rule for queries gets one that admits no client, so that it is private if it
+// returns. CloseDeletedZones returns those zones.
+func (e *Editor) CloseDeletedZones(ctx context.Context, willGo func(id int, key record.Name) bool) ([]record.Name, error) {
+	now := e.View()
+	defer now.Close()
+
+	entries := readRuleEntries(now)
+	rest := slices.DeleteFunc(slices.Clone(entries), func(entry *slotEntry) bool {
+		return entry.rule != nil && willGo(int(entry.slot-record.SettingRules)+1, entry.rule.Key)
+	})
+	zones := slices.DeleteFunc(openedZones(entries, rest), func(zone record.Name) bool {
+		_, exists := now.FindZone(zone)
+		_, wasDeleted := now.Tombstone(zone)
+		return exists || !wasDeleted
+	})
+	if len(zones) == 0 {
+		return nil, nil
+	}
+
+	former := restrictionsOfEntries(entries)
+	var rules []Rule
+	for _, zone := range zones {
+		rule := noClients.WithZones(zone)
+		rule.Hidden = former.Hides(zone.Key())
+		rules = append(rules, rule)
+	}
+	return zones, e.ExchangeRules(ctx, rules, nil)
+}
