@@ -79,7 +79,8 @@ func Zone() *cli.Command {
 			}, option.LenientFlag(), option.JSONFlag())...),
 			cmdline.ZoneArg, editZone),
 		command.Read("dump", "write a zone file", "ZONE",
-			command.Help("The zone file recreates the same zone when loaded. "+
+			command.Help("Loading the file recreates the records with their owners and leases, "+
+				"but no comments, disabled records or settings. "+
 				"The command reads from the connected node; at consistency level local it does not need a quorum.",
 				"eider zone dump example.com",
 				"eider zone dump -o example.com.zone example.com",
