@@ -42,8 +42,9 @@ func (s *addressSource) mayHaveGenerated(address *RR) bool {
 	return slices.Contains(slices.Concat(pool.Groups...), addr)
 }
 
-// check reads a file again and rejects addresses next to a POOL or an ALIAS. If the options say
-// so, and for a source after ;$ that a user may have edited, it only warns about them.
+// check reads a file again and rejects addresses next to a POOL or an ALIAS. It only warns about
+// them in a lenient file, in a part of a zone, which may be a list with generated addresses, and for a
+// source after ;$ that a user may have edited.
 func (s addressSources) check(path string, o Options) error {
 	if o.Content == nil {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -56,7 +57,7 @@ func (s addressSources) check(path string, o Options) error {
 		return err
 	}
 
-	onlyWarns := o.Lenient || o.Part || o.WarnLostAddresses
+	onlyWarns := o.Lenient || o.Part
 	for _, rr := range lost {
 		source := s[rr.Name.Lower()]
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}

@@ -119,8 +119,6 @@ type Options struct {
 
 	ForChange bool // the records become a single change, so reading fails after MaxGeneratedForChange
 
-	WarnLostAddresses bool // an address next to a POOL or an ALIAS is a warning instead of an error, as it is with Part
-
 	path           string            // base of relative includes; if empty, Dir is used
 	skipCNAMECheck bool              // the caller checks for CNAME and other data
 	onError        func(*Error) bool // called for each error within a record; returns true to continue; may be nil

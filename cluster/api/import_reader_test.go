@@ -25,7 +25,7 @@ func TestEveryImportChecksItsFile(t *testing.T) {
 		{"wrong digest", wrongDigest, "not match", true},
 		{"failed transfer", "; Transfer failed.\n", "transfer is incomplete", true},
 		{"no access to files", "$INCLUDE README.md\n", "$INCLUDE", true},
-		{"address next to a pool", "app A 192.0.2.1\napp POOL 192.0.2.5\n", "would be lost", false},
+		{"address next to a pool", "app A 192.0.2.1\napp POOL 192.0.2.5\n", "would be lost", true},
 		{"different TTLs", "www 1 A 192.0.2.1\nwww 2 A 192.0.2.2\n", "different TTLs", false},
 	} {
 		text := importedApex + tt.records
@@ -52,8 +52,8 @@ func TestEveryImportChecksItsFile(t *testing.T) {
 			s := newServer(t, st)
 			s.ServeHTTP(w, newRequest("POST", way.path, way.body))
 			got := w.Header().Get("Eider-Warning") + w.Body.String()
-			hidesLoss := way.name == "PowerDNS" && tt.says == "would be lost" // its clients show no warnings
-			if (w.Code >= 400) != (tt.isRefused || hidesLoss) || !strings.Contains(got, tt.says) {
+			isListed := way.name == "merge" && tt.says == "would be lost" // a list of records has the generated addresses
+			if (w.Code >= 400) != (tt.isRefused && !isListed) || !strings.Contains(got, tt.says) {
 				t.Errorf("%s, %s: got %d %s, want %q", tt.rule, way.name, w.Code, got, tt.says)
 			}
 		}

@@ -170,11 +170,6 @@ var intendedDifferences = []struct {
 		expectation{refusal: "too large for one change"},
 	},
 	{
-		"address next to pool", func(w way, _ form) bool { return strings.HasPrefix(w.name, "import") },
-		"`zone edit`, the PowerDNS API | `/import`",
-		expectation{warning: "would be lost", state: []string{"app.ZONE 60 POOL 192.0.2.71", "app.ZONE 60 A 192.0.2.71 generated"}},
-	},
-	{
 		"CNAME next to address", func(w way, _ form) bool { return w.name == "UPDATE" },
 		"DNS UPDATE ignores such a record, as RFC 2136 requires",
 		expectation{state: []string{"both.ZONE 60 A 192.0.2.70"}},

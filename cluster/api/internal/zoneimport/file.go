@@ -58,7 +58,6 @@ func (f *importFile) read(c *endpoint.Call, content io.ReaderAt) error {
 		Part:               f.merge,
 		WholeTexts:         !f.lenient,
 		Cloudflare:         f.cloudflare,
-		WarnLostAddresses:  true,
 		AcceptsWrongDigest: func() bool { return generatesDigest(c, f.apex) },
 		Warn:               f.addWarning,
 		Check:              true,

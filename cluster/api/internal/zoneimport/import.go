@@ -45,7 +45,7 @@ var Parameters = append([]endpoint.Parameter{
 			"create: fail if the zone exists",
 	},
 	{"clone_of", "with mode=create: the zone that the records come from; if it is private, the new zone gets its rules for queries"},
-	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
+	{"lenient", "1: accept invalid record data, addresses next to a pool or an ALIAS, and texts that a semicolon cuts off, with a warning"},
 	{"cloudflare", "1: convert an export of Cloudflare: the automatic TTL 1 becomes 300, and a CNAME at the apex an ALIAS record"},
 	{"auto_ptr", "1: also set reverse=auto, so that the cluster maintains the PTR records of this reverse zone"},
 	{"keep_ns", "1: keep the name servers of the zone and their addresses, in place of those in the file"},
