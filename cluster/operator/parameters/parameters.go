@@ -58,7 +58,7 @@ var RRsets = slices.Concat([]route.Parameter{
 // ExpectedRule is the precondition for the removal or replacement of an access rule.
 var ExpectedRule = route.Parameter{"expect", "the rule as it was listed, in JSON or as in `eider acl list`; 412 if it differs"}
 
-const acceptsHazards = "exposure or secondary: accept that harm, if a refusal names it"
+const acceptsHazards = "exposure, secondary, replace or memory: accept that harm, if a refusal names it"
 
 // Consent accepts the hazards of a change that overrides no owners and guards.
 var Consent = route.Parameter{"force", acceptsHazards}

@@ -101,7 +101,8 @@ func ACL() *cli.Command {
 		command.Client(command.ChangesAccess, "add", "add an access rule for an identity or a network", "",
 			command.Help("Everything that no rule allows is denied. "+
 				"If a rule has both --key and --prefix, both must match. A message with several updates\n"+
-				"is applied only if rules allow all of them. Source addresses of UDP messages can be forged: prefer keys.\n"+
+				"is applied only if rules allow all of them; a key with --own that may also transfer only skips the other names.\n"+
+				"Source addresses of UDP messages can be forged: prefer keys.\n"+
 				"Operations: transfer covers AXFR and IXFR, notify covers NOTIFY messages of a primary, "+
 				"and query covers all other queries.\n"+
 				"Everyone may query a zone without a query rule. If a zone has query rules, only matching clients may query it.\n"+
