@@ -49,7 +49,7 @@ var (
 // MailWarning returns the problem of a TXT record for email, or "".
 func MailWarning(owner record.Name, t record.Type, data []byte) string {
 	_, warning := checkMail(owner, t, data)
-	return cmp.Or(warning, checkTransportPolicy(owner, t, data))
+	return cmp.Or(warning, checkTransportPolicy(t, data))
 }
 
 // MailMeaning returns the effect of a valid TXT record for email, or "".
@@ -93,7 +93,8 @@ func IsMailPolicy(owner record.Name, t record.Type, data []byte) bool {
 	return t == record.TypeTXT && (slices.ContainsFunc(senderPolicies, matches) || slices.ContainsFunc(deliveryPolicies, matches))
 }
 
-// SenderWarnings returns the problems of the SPF, DKIM, DMARC and BIMI records in an RRset.
+// SenderWarnings returns the problems of the SPF, DKIM, DMARC and BIMI records in an RRset. It also names
+// each policy at an unusual name, which is correct if a CNAME record or a wildcard leads there.
 func SenderWarnings(owner record.Name, t record.Type, records [][]byte) (warnings []string) {
 	for _, data := range records {
 		if _, warning := checkMail(owner, t, data); warning != "" {
@@ -111,7 +112,7 @@ func DeliveryWarnings(owner record.Name, t record.Type, records [][]byte) (warni
 	}
 
 	for _, data := range records {
-		if warning := checkTransportPolicy(owner, t, data); warning != "" {
+		if warning := checkTransportPolicy(t, data); warning != "" {
 			warnings = append(warnings, warning)
 		}
 	}
@@ -150,8 +151,8 @@ func joinStrings(data []byte) string {
 	return string(text)
 }
 
-// checkMail returns the effect of a valid SPF, DKIM or DMARC record, or a warning about an invalid one. Both
-// are empty for other records.
+// checkMail returns the effect of a valid SPF, DKIM or DMARC record, or a warning about an invalid one, or
+// about a policy for email at an unusual name. Both are empty for other records.
 func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning string) {
 	if t != record.TypeTXT {
 		return "", ""
@@ -176,29 +177,28 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 		return checkDKIM(text)
 	case !isDKIMName && strings.HasPrefix(text, "v=DKIM1"):
 		return "", "DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server"
+	case stsVersion().MatchString(text) && !strings.Contains(name, "_mta-sts."):
+		return "", "MTA-STS: the name must start with _mta-sts"
+	case tlsrptVersion().MatchString(text) && !strings.Contains(name, "_smtp._tls."):
+		return "", "TLSRPT: the name must start with _smtp._tls"
 	}
 	return "", ""
 }
 
 // checkTransportPolicy returns a warning about an invalid MTA-STS or TLSRPT record, or "".
-func checkTransportPolicy(owner record.Name, t record.Type, data []byte) string {
+func checkTransportPolicy(t record.Type, data []byte) string {
 	if t != record.TypeTXT {
 		return ""
 	}
 
-	name := owner.Lower().String()
 	text := joinStrings(data)
 	isSTS := stsVersion().MatchString(text)
 	isTLSRPT := tlsrptVersion().MatchString(text)
 	switch {
 	case !isSTS && !isTLSRPT && transportVersion().MatchString(text):
 		return "senders ignore a version in other letter case; write v=STSv1 for MTA-STS, and v=TLSRPTv1 for TLSRPT"
-	case isSTS && !strings.Contains(name, "_mta-sts."):
-		return "MTA-STS: the name must start with _mta-sts"
 	case isSTS && !stsID().MatchString(parseTags(text)["id"]):
 		return `MTA-STS: add "; id=" with 1 to 32 letters and digits`
-	case isTLSRPT && !strings.Contains(name, "_smtp._tls."):
-		return "TLSRPT: the name must start with _smtp._tls"
 	case isTLSRPT && !tlsrptAddress().MatchString(parseTags(text)["rua"]):
 		return `TLSRPT: add "; rua=mailto:ADDRESS"`
 	}
