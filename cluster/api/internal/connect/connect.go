@@ -224,6 +224,7 @@ func (a *attempt) run(ctx context.Context) error {
 		return err
 	}
 	a.restriction = a.restrictionOf(view)
+	a.warnAboutRestriction()
 	if err := a.addNotifyTarget(ctx, view); err != nil {
 		return err
 	}

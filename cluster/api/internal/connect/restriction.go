@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -39,4 +40,14 @@ func (a *attempt) restrictionOf(view store.Reader) *restriction {
 		}
 	}
 	return &r
+}
+
+// warnAboutRestriction says that the secondary will not be public. A hidden primary may have rules for queries
+// that admit only its secondaries, and their public service would end with the new configuration.
+func (a *attempt) warnAboutRestriction() {
+	if a.restriction == nil {
+		return
+	}
+	a.warnings = append(a.warnings, fmt.Sprintf("%v has rules for queries, so with this text the secondary answers only their clients; "+
+		"if it is to serve the public, as for a hidden primary, leave that restriction out", a.rules[0].Zone))
 }
