@@ -243,6 +243,27 @@ func (s *Snapshot) RulesNaming(zone record.Name, op Operation) (out []Rule) {
 	return out
 }
 
+// RulesSharingZone returns the rules that have a zone in common with r, in the order of their IDs. A rule
+// for every zone has one in common with all others. The caller must not modify the result.
+func (s *Snapshot) RulesSharingZone(r *Rule) []*Rule {
+	if r.Zone == EveryZone {
+		return s.list
+	}
+
+	isShared := map[*Rule]bool{}
+	var shared []*Rule
+	for _, zone := range append([]record.Name{EveryZone}, r.Apexes()...) {
+		for _, other := range s.rules[zone.Lower()].list() {
+			if !isShared[other] {
+				isShared[other] = true
+				shared = append(shared, other)
+			}
+		}
+	}
+	slices.SortStableFunc(shared, func(a, b *Rule) int { return a.ID - b.ID })
+	return shared
+}
+
 // SinglesOut reports whether a rule applies to a zone, but not to all others: it names the zone, or it is
 // for every zone, but limited to names in this one.
 func (s *Snapshot) SinglesOut(zone record.Name) bool {

@@ -16,16 +16,21 @@ import (
 // Cache creates a new Snapshot when keys or rules have changed. It decodes, decrypts and indexes only
 // the changed ones. It is safe for concurrent use.
 type Cache struct {
-	secret  *Secret
 	current atomic.Pointer[Snapshot]
 
-	mu       sync.Mutex
-	decoders *decoders // a pointer, so that Cache stays comparable; nil until its first use
+	mu      sync.Mutex // held while current is replaced
+	builder *snapshotBuilder
 }
 
-type decoders struct {
-	keys  settinglist.Decoder[cachedKey]
-	rules settinglist.Decoder[Rule]
+// snapshotBuilder derives each Snapshot from its previous one. It compares the stored values, and not the
+// counter, so the states need not succeed each other. It is safe for concurrent use.
+type snapshotBuilder struct {
+	secret *Secret
+
+	mu       sync.Mutex
+	previous *Snapshot
+	keys     settinglist.Decoder[cachedKey]
+	rules    settinglist.Decoder[Rule]
 }
 
 // cachedKey is a stored key and the result of decrypting it.
@@ -35,7 +40,13 @@ type cachedKey struct {
 }
 
 // NewCache returns a Cache that decrypts keys with secret.
-func NewCache(secret *Secret) *Cache { return &Cache{secret: secret} }
+func NewCache(secret *Secret) *Cache {
+	return &Cache{builder: &snapshotBuilder{secret: secret, previous: new(Snapshot)}}
+}
+
+// Fork returns a Cache for another series of states, such as those of a dry run, whose counters may repeat
+// those that c has seen. It shares with c and its other forks what they have decoded and decrypted last.
+func (c *Cache) Fork() *Cache { return &Cache{builder: c.builder} }
 
 // decryptRetryInterval is the interval for decrypting keys again after a failure: the secret file
 // may be copied to a running node.
@@ -48,21 +59,25 @@ func (c *Cache) At(view Reader) *Snapshot {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	previous := c.current.Load()
-	if previous.isValidFor(view) {
-		return previous
-	}
-	if previous == nil {
-		previous = new(Snapshot)
-		c.decoders = &decoders{}
+	if s := c.current.Load(); s.isValidFor(view) {
+		return s
 	}
 
-	rules := c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule)
-	s := previous.withRules(rules.Removed, rules.Added)
+	s := c.builder.build(view)
+	c.current.Store(s)
+	return s
+}
+
+func (b *snapshotBuilder) build(view Reader) *Snapshot {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	rules := b.rules.Read(&ruleList.Kind, view, decodeEffectiveRule)
+	s := b.previous.withRules(rules.Removed, rules.Added)
 	s.counter = bytes.Clone(view.Setting(record.SettingAccess))
 	s.createdAt = time.Now()
-	c.updateKeys(view, s)
-	c.current.Store(s)
+	b.updateKeys(view, s)
+	b.previous = s
 	return s
 }
 
@@ -77,8 +92,8 @@ func (s *Snapshot) isValidFor(view Reader) bool {
 }
 
 // updateKeys replaces the keys that s shares with the previous Snapshot by those of a view.
-func (c *Cache) updateKeys(view Reader, s *Snapshot) {
-	keys := c.decoders.keys.Read(&keyList.Kind, view, func(slot int, value []byte) *cachedKey {
+func (b *snapshotBuilder) updateKeys(view Reader, s *Snapshot) {
+	keys := b.keys.Read(&keyList.Kind, view, func(slot int, value []byte) *cachedKey {
 		if sealed, ok := keyList.DecodeSlot(slot, value); ok {
 			return &cachedKey{sealed: sealed}
 		}
@@ -109,7 +124,7 @@ func (c *Cache) updateKeys(view Reader, s *Snapshot) {
 
 		if k.opened == nil {
 			var err error
-			if k.opened, err = c.secret.open(k.sealed); err != nil {
+			if k.opened, err = b.secret.open(k.sealed); err != nil {
 				k.opened = nil
 				s.undecryptableKeys[k.sealed.name] = struct{}{}
 				continue
@@ -163,42 +178,58 @@ func newSnapshot(rules []*Rule) *Snapshot { return new(Snapshot).withRules(nil, 
 // withRules returns a copy of s without some rules, and with others. The zones that none of them names
 // share their sets with s.
 func (s *Snapshot) withRules(removed, added []*Rule) *Snapshot {
-	dormant := replaceDormantRules(s.dormant, removed, added)
+	dormant := replaceRules(s.dormant, withDormantZones(removed), withDormantZones(added))
+	removed = effectiveParts(removed...)
 	added = effectiveParts(added...)
-	isRemoved := map[int]bool{}
-	addedTo := map[record.Name][]*Rule{} // has all changed zones, in lower case
-	for _, r := range effectiveParts(removed...) {
-		isRemoved[r.ID] = true
-		for _, zone := range r.Apexes() {
-			addedTo[zone.Lower()] = nil
-		}
-	}
-	for _, r := range added {
-		for _, zone := range r.Apexes() {
-			addedTo[zone.Lower()] = append(addedTo[zone.Lower()], r)
-		}
-	}
 
-	merge := func(previous, added []*Rule) []*Rule {
-		rules := append(slices.DeleteFunc(slices.Clone(previous), func(r *Rule) bool { return isRemoved[r.ID] }), added...)
-		slices.SortStableFunc(rules, func(a, b *Rule) int { return a.ID - b.ID })
-		return rules
-	}
-
-	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys, list: merge(s.list, added), dormant: dormant}
+	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys, list: replaceRules(s.list, removed, added), dormant: dormant}
 	next.hasOwnRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Own })
 	next.hasMemberRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Members })
 
+	removedFrom := rulesByZone(removed)
+	addedTo := rulesByZone(added)
+	changed := maps.Clone(removedFrom)
+	maps.Copy(changed, addedTo)
+
 	next.rules = cloneOrMake(s.rules)
 	next.queryRules = cloneOrMake(s.queryRules)
-	for zone, added := range addedTo {
+	for zone := range changed {
 		delete(next.rules, zone)
 		delete(next.queryRules, string(zone.Key()))
-		for _, r := range merge(s.rules[zone].list(), added) {
+		for _, r := range replaceRules(s.rules[zone].list(), removedFrom[zone], addedTo[zone]) {
 			next.addRule(zone, r)
 		}
 	}
 	return next
+}
+
+// rulesByZone lists rules under each of their zones, in lower case.
+func rulesByZone(rules []*Rule) map[record.Name][]*Rule {
+	byZone := map[record.Name][]*Rule{}
+	for _, r := range rules {
+		for _, zone := range r.Apexes() {
+			byZone[zone.Lower()] = append(byZone[zone.Lower()], r)
+		}
+	}
+	return byZone
+}
+
+// replaceRules returns a copy of a list without the rules that have the ID of a removed one, and with
+// the added ones. Both lists are in the order of their IDs. It only copies the rules that stay.
+func replaceRules(list, removed, added []*Rule) []*Rule {
+	list = slices.Clone(list)
+	firstFrom := func(id int) int {
+		at, _ := slices.BinarySearchFunc(list, id, func(r *Rule, id int) int { return r.ID - id })
+		return at
+	}
+
+	for _, r := range slices.Backward(removed) { // from the end, which moves the fewest rules
+		list = slices.Delete(list, firstFrom(r.ID), firstFrom(r.ID+1))
+	}
+	for _, r := range added {
+		list = slices.Insert(list, firstFrom(r.ID+1), r)
+	}
+	return list
 }
 
 func (s *Snapshot) addRule(zone record.Name, r *Rule) {

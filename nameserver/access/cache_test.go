@@ -84,6 +84,85 @@ func TestChangeOfAccessAllocatesNothingForOtherEntries(t *testing.T) {
 	assert.Less(t, allocationsWith(500), 1.5*allocationsWith(50))
 }
 
+// fixtureWithClients returns a fixture in which each of some keys has a zone, and a rule with --own for it.
+func fixtureWithClients(t *testing.T, clients int) *fixture {
+	f := newFixture(t)
+	for i := range clients {
+		name := fmt.Sprintf("k%d.test.", i)
+		f.addKeys(t, name)
+		f.addRules(t, Rule{Zone: record.MustName(name), Key: record.MustName(name), Allow: Update, Own: true})
+	}
+	return f
+}
+
+func TestForksSeparateStatesWithTheSameCounter(t *testing.T) {
+	cache := NewCache(NewSecret(""))
+	var counters [][]byte
+	for _, zone := range []record.Name{record.MustName("a.test."), record.MustName("b.test.")} {
+		f := newFixture(t)
+		f.addRules(t, Rule{Zone: zone, Prefixes: prefixList("192.0.2.0/24"), Allow: Query})
+
+		s := f.snapshot(cache.Fork())
+
+		assert.Equal(t, f.current().Rules(), s.Rules())
+		assert.Equal(t, f.current().queryRules, s.queryRules)
+		counters = append(counters, s.counter)
+	}
+	assert.Equal(t, counters[0], counters[1])
+}
+
+// Each change of a dry run has a fork, and a sync makes hundreds of them.
+func TestForkDecodesNothingAgain(t *testing.T) {
+	allocationsWith := func(clients int) float64 {
+		f := fixtureWithClients(t, clients)
+		cache := NewCache(f.Secret)
+		return testing.AllocsPerRun(10, func() { f.snapshot(cache.Fork()) })
+	}
+
+	assert.Less(t, allocationsWith(300), 1.5*allocationsWith(30))
+}
+
+func TestRemovalOfALimitDecodesNoRulesOfOtherKeys(t *testing.T) {
+	allocationsWith := func(clients int) float64 {
+		f := fixtureWithClients(t, clients)
+		removed := f.current().Rules()[:1]
+		before := f.store.View()
+		defer before.Close()
+		_, err := f.RemoveRule(t.Context(), removed[0].ID)
+		require.NoError(t, err)
+		after := f.store.View()
+		defer after.Close()
+
+		return testing.AllocsPerRun(10, func() { LiftedLimits(before, after, removed) })
+	}
+
+	assert.Less(t, allocationsWith(300), 1.5*allocationsWith(30))
+}
+
+func TestRulesShareAZoneByNameOrForEveryZone(t *testing.T) {
+	f := newFixture(t)
+	a := record.MustName("a.test.")
+	b := record.MustName("b.test.")
+	rule := Rule{Prefixes: prefixList("192.0.2.0/24"), Allow: Update}
+	f.addRules(t, rule.WithZones(b), rule.WithZones(a, b), rule.WithZones(EveryZone), rule.WithZones(record.MustName("c.test.")))
+
+	for _, tt := range []struct {
+		zones []record.Name
+		want  []int
+	}{
+		{zones: []record.Name{record.MustName("A.test.")}, want: []int{2, 3}},
+		{zones: []record.Name{a, b}, want: []int{1, 2, 3}},
+		{zones: []record.Name{record.MustName("other.test.")}, want: []int{3}},
+		{zones: []record.Name{EveryZone}, want: []int{1, 2, 3, 4}},
+	} {
+		var ids []int
+		for _, r := range f.current().RulesSharingZone(new(rule.WithZones(tt.zones...))) {
+			ids = append(ids, r.ID)
+		}
+		assert.Equal(t, tt.want, ids, "%v", tt.zones)
+	}
+}
+
 func TestListedRulesShareNoMemory(t *testing.T) {
 	f := newFixture(t)
 	rule := Rule{Prefixes: prefixList("192.0.2.0/24"), Types: []record.Type{record.TypeA}, Allow: Update}

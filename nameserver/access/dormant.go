@@ -45,24 +45,9 @@ func effectiveParts(rules ...*Rule) []*Rule {
 // DormantRules returns the rules that have dormant zones, as they are stored. The caller must not modify them.
 func (s *Snapshot) DormantRules() []*Rule { return s.dormant }
 
-// replaceDormantRules returns a copy of a list of DormantRules without some rules, and with those of
-// others that have dormant zones. It skips rules that are nil.
-func replaceDormantRules(list, removed, added []*Rule) []*Rule {
-	isRemoved := map[int]bool{}
-	for _, r := range removed {
-		if r != nil {
-			isRemoved[r.ID] = true
-		}
-	}
-	list = slices.DeleteFunc(slices.Clone(list), func(r *Rule) bool { return isRemoved[r.ID] })
-
-	for _, r := range added {
-		if r != nil && len(r.Dormant) > 0 {
-			list = append(list, r)
-		}
-	}
-	slices.SortFunc(list, func(a, b *Rule) int { return a.ID - b.ID })
-	return list
+// withDormantZones returns those of some rules that have dormant zones. It skips rules that are nil.
+func withDormantZones(rules []*Rule) []*Rule {
+	return slices.DeleteFunc(slices.Clone(rules), func(r *Rule) bool { return r == nil || len(r.Dormant) == 0 })
 }
 
 // errDormantInput is returned for a new rule with dormant zones, which would wake with a zone that they were not given for.

@@ -21,8 +21,12 @@ func checkNotInViews(state Reader, key record.Name) error {
 // viewNaming returns the name of the first view that names a key.
 func viewNaming(state Reader, key record.Name) (name string, ok bool) {
 	for i := range record.Setting(record.MaxViews) {
-		view, ok := record.DecodeClientView(state.Setting(record.SettingView + i))
-		if ok && view.NamesKey(key) {
+		value := state.Setting(record.SettingView + i)
+		if value == nil { // the error of a decoder would take most of the time of adding a key
+			continue
+		}
+
+		if view, ok := record.DecodeClientView(value); ok && view.NamesKey(key) {
 			return view.Name, true
 		}
 	}

@@ -26,15 +26,17 @@ type LiftedLimit struct {
 // since their zones can return. A replacement that itself grants more is a grant, and the client of a
 // missing key has no access left.
 func LiftedLimits(before, after Reader, rules []*Rule) (lifted []LiftedLimit) {
-	var remaining []record.StoredRule
+	if len(rules) == 0 {
+		return nil
+	}
+
+	keys := AlgorithmsIn(after)
+	remaining := storedRulesBeside(after, rules)
 	for _, r := range rules {
 		value := ruleValue(before, r.ID)
 		removed, ok := record.DecodeStoredRule(ruleList.Setting(r.ID-1), value)
-		if !ok || !removed.HasLimit() || hasLostKey(after, value) {
+		if !ok || !removed.HasLimit() || hasLostKey(keys, value) {
 			continue
-		}
-		if remaining == nil {
-			remaining = storedRulesIn(after)
 		}
 
 		for i := range remaining {
@@ -74,10 +76,11 @@ func zonesWithLiftedLimit(removed record.StoredRule, wider *record.StoredRule, r
 	return zones
 }
 
-// hasLostKey reports whether a stored rule has a key that a view lacks.
-func hasLostKey(view Reader, value []byte) bool {
+// hasLostKey reports whether a stored rule has a key that is missing from a result of [AlgorithmsIn].
+func hasLostKey(keys map[string]string, value []byte) bool {
 	r, ok := ruleList.Decode(value)
-	return ok && r.Key != "" && !HasKey(view, r.Key)
+	_, hasKey := keys[r.Key.Lower().String()]
+	return ok && r.Key != "" && !hasKey
 }
 
 // isWritten reports whether the rule with an ID is new in after, or differs by more than its zones.
@@ -88,12 +91,25 @@ func isWritten(before, after Reader, id int) bool {
 	return !existed || hasNewZone || !reflect.DeepEqual(was.WithZones(is.Apexes()...), is)
 }
 
-func storedRulesIn(view Reader) []record.StoredRule {
-	rules := []record.StoredRule{}
+// storedRulesBeside returns the rules of a view that may have a client in common with one of some rules.
+// It omits those for other keys, whose decoding would take most of the time of a change.
+func storedRulesBeside(view Reader, rules []*Rule) (stored []record.StoredRule) {
+	keys := map[record.Name]bool{}
+	for _, r := range rules {
+		keys[r.Key] = true
+	}
+	allHaveKeys := !keys[""]
+
 	for slot, value := range ruleList.Values(view) {
+		other, isValid := ruleList.DecodeSlot(slot, value)
+		isForOtherKey := isValid && other.Key != "" && !keys[other.Key]
+		if allHaveKeys && isForOtherKey {
+			continue
+		}
+
 		if r, ok := record.DecodeStoredRule(ruleList.Setting(slot), value); ok {
-			rules = append(rules, r)
+			stored = append(stored, r)
 		}
 	}
-	return rules
+	return stored
 }
