@@ -24,15 +24,6 @@ type adviser struct {
 	credentials tokens.Store // only used to read tokens and revocations
 }
 
-// rulesOf returns the cache for the access rules of a [destination]. A dry run gets an empty one,
-// since the cache of the node must not see its state.
-func (a *adviser) rulesOf(to destination) *access.Cache {
-	if to.isDryRun {
-		return access.NewCache(a.secret)
-	}
-	return a.access
-}
-
 func (a *adviser) adviceState(view *store.View) advice.State {
 	return advice.State{
 		View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view), IsNode: a.isNode,
@@ -52,7 +43,6 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 		return func([]record.Result) {}
 	}
 
-	rules := a.rulesOf(to)
 	watched := make([]*advice.Change, len(changes)) // nil for a change that needs no advice
 	for i := range changes {
 		if !advice.Concerns(&changes[i]) {
@@ -60,7 +50,7 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 		}
 
 		state := a.adviceState(to.view())
-		state.Access = rules
+		state.Access = to.rules
 		watched[i] = advice.Before(state, &changes[i])
 		state.View.Close()
 	}
@@ -72,7 +62,7 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 			}
 
 			state := a.adviceState(to.view())
-			state.Access = rules
+			state.Access = to.rules
 			watched[i].Warn(ctx, state, results[i].Status)
 			state.View.Close()
 		}

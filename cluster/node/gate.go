@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/hazard"
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -33,7 +32,6 @@ import (
 // gate refuses the changes that do harm without consent. Its methods are safe for concurrent use.
 type gate struct {
 	store   *store.Store
-	access  *access.Cache
 	clock   *leases.Clock
 	audit   *audit.Log
 	catchUp func(context.Context)     // waits until this node has applied all committed changes
@@ -119,7 +117,7 @@ func (g *gate) judge(ctx context.Context, to destination, changes []record.Chang
 	view := to.view()
 	defer view.Close()
 
-	state := privateState{view: view, rules: g.rulesAt(to, view), now: g.clock.Time(), isNode: g.isNode}
+	state := privateState{view: view, rules: to.rules.At(view), now: g.clock.Time(), isNode: g.isNode}
 	verdicts := make([]verdict, len(changes))
 	for i := range changes {
 		if _, isRefused := refused[i]; isRefused || !mayConcernAccess(changes[i]) {
@@ -140,21 +138,6 @@ func (g *gate) judge(ctx context.Context, to destination, changes []record.Chang
 		verdicts[i] = v
 	}
 	return verdicts, nil
-}
-
-// rulesAt returns the access rules in a view of a destination. The cache of the node must not see the state
-// of a dry run, so its rules are derived from those of the cluster.
-func (g *gate) rulesAt(to destination, view *store.View) *access.Snapshot {
-	if !to.isDryRun {
-		return g.access.At(view)
-	}
-
-	current := g.store.View()
-	defer current.Close()
-	if !current.Resident() {
-		return access.NewCache(access.NewSecret("")).At(view) // the gate uses no keys
-	}
-	return g.access.At(current).With(current, view, view.ChangedSettings(current))
 }
 
 // isOutdated reports whether a change with this ID has failed at its fence.

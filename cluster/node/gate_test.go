@@ -43,10 +43,10 @@ func newGateFixture(t *testing.T) *gateFixture {
 	t.Cleanup(validator.Close)
 
 	f.gate = &gate{
-		store: f.store.Store, access: access.NewCache(access.NewSecret("")), clock: new(leases.Clock), audit: auditLog,
+		store: f.store.Store, clock: new(leases.Clock), audit: auditLog,
 		catchUp: func(context.Context) { f.catchUp() },
 	}
-	f.to = destination{view: f.store.View, proposer: f, validator: validator}
+	f.to = destination{view: f.store.View, rules: access.NewCache(access.NewSecret("")), proposer: f, validator: validator}
 	return f
 }
 

@@ -247,11 +247,14 @@ func (n *Node) constructWritePath() {
 		adviser:   n.adviser,
 		pools:     pools,
 		gate: &gate{
-			store: n.store, access: n.access, clock: n.clock, audit: n.audit,
+			store: n.store, clock: n.clock, audit: n.audit,
 			catchUp: n.barrier.catchUpForEdit, isNode: n.directory.IsMemberAddress,
 		},
 		signatures: &soaSignatureCheck{log: n.log},
 		memory:     &loadMemoryCheck{ownID: n.settings.Node.ID, ownUse: currentMemoryUse, members: n.raft.members},
+
+		rules:       n.access,
+		dryRunRules: access.NewCache(n.secret),
 	}
 	n.proposer = &deferredProposer{raft: n.raft, writes: n.writes}
 }

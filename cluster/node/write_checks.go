@@ -17,12 +17,11 @@ import (
 // findRefusals runs the checks that the state machine cannot make, such as those that need the configuration.
 func (w *writePath) findRefusals(to destination, changes []record.Change) refusals {
 	checkPool := w.pools.poolCheck(to.view)
-	rules := w.adviser.rulesOf(to)
 	check := func(c *record.Change) error {
 		if err := checkChangedPools(checkPool, c); err != nil {
 			return err
 		}
-		if err := checkViewUpdates(to.view, rules, c); err != nil {
+		if err := checkViewUpdates(to.view, to.rules, c); err != nil {
 			return err
 		}
 		if err := checkNewCatalogs(to.view, c); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signing/validation"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -17,6 +18,7 @@ import (
 // destination is the state to which changes are applied: the cluster, or a preview.
 type destination struct {
 	view       func() *store.View // opens a view, which the caller closes
+	rules      *access.Cache      // for these views
 	proposer   operator.Proposer  // a raftProposer, or the preview of a dry run; checks owners, guards and limits
 	validator  *validation.Validator
 	signatures *soaSignatureCheck
@@ -50,6 +52,10 @@ type writePath struct {
 	gate       *gate
 	memory     *loadMemoryCheck
 	signatures *soaSignatureCheck
+
+	// The cache of the node must not see the state of a dry run. Each dry run gets a fork of dryRunRules, so
+	// that a series of them does not decode all keys and rules for each change.
+	rules, dryRunRules *access.Cache
 }
 
 // write is the path of all changes from an interface to Raft, and of their dry runs. The numbers of its
@@ -120,6 +126,7 @@ func (w *writePath) watchWarnings(ctx context.Context, to destination, changes [
 func (w *writePath) commit(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	to := destination{
 		view:       w.store.View,
+		rules:      w.rules,
 		proposer:   raftProposer{w.raft.get()},
 		validator:  w.validator,
 		signatures: w.signatures,
@@ -132,6 +139,7 @@ func (w *writePath) dryRun(ctx context.Context, state func() *store.View, previe
 ) ([]record.Result, error) {
 	to := destination{
 		view:       state,
+		rules:      w.dryRunRules.Fork(),
 		proposer:   preview,
 		validator:  w.validator.DryRun(ctx, state),
 		signatures: &soaSignatureCheck{log: slog.New(slog.DiscardHandler)},

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"iter"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -35,12 +36,14 @@ func DescribeOwnership(id record.OwnerID, expires time.Time) string {
 }
 
 // CountOwned returns the number of records of an owner in all zones.
-func CountOwned(view store.Reader, id record.OwnerID) int { return CountByOwner(view)[id] }
+func CountOwned(view store.Reader, id record.OwnerID) int {
+	return CountByOwner(view, view.Zones())[id]
+}
 
-// CountByOwner is CountOwned for all owners. It takes as long as that.
-func CountByOwner(view store.Reader) map[record.OwnerID]int {
+// CountByOwner returns the number of records of each owner in some zones.
+func CountByOwner(view store.Reader, zones iter.Seq[record.Zone]) map[record.OwnerID]int {
 	records := map[record.OwnerID]int{}
-	for z := range view.Zones() {
+	for z := range zones {
 		for set := range view.Ownerships(z.Apex, "") {
 			for _, ownership := range set.Ownerships {
 				records[ownership.Owner]++

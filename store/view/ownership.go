@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store/internal/btree"
 	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
@@ -75,6 +76,45 @@ func (v *View) HasOwnerships(apex record.Name) bool {
 		return true
 	}
 	return false
+}
+
+// ZonesOfOwners returns the zones in which one of some owners has records. Owners have no index, so it
+// passes over all stored ownerships. It decodes only those that contain the common prefix of the owners,
+// such as "key:".
+func (v *View) ZonesOfOwners(owners []record.OwnerID) (zones []record.Zone) {
+	if len(owners) == 0 {
+		return nil
+	}
+
+	isWanted := map[record.OwnerID]bool{}
+	prefix := []byte(owners[0])
+	for _, owner := range owners {
+		isWanted[owner] = true
+		prefix = prefix[:btree.CommonPrefix(prefix, []byte(owner))]
+	}
+
+	hasOwner := map[uint32]bool{} // by attributes ID, also of deleted zones
+	for key, val := range v.data.Prefix([]byte{keyformat.Ownership}) {
+		id, _, _, _ := keyformat.SplitSet(key)
+		if !bytes.Contains(val, prefix) || hasOwner[id] {
+			continue
+		}
+
+		list, _ := record.DecodeOwnerships(val) // an invalid value has no owners
+		if slices.ContainsFunc(list, func(o record.Ownership) bool { return isWanted[o.Owner] }) {
+			hasOwner[id] = true
+		}
+	}
+	if len(hasOwner) == 0 {
+		return nil
+	}
+
+	for zone := range v.Zones() {
+		if hasOwner[v.attributesID(zone.Apex)] {
+			zones = append(zones, zone)
+		}
+	}
+	return zones
 }
 
 // LeasedSet is an RRset of which at least one record has a lease.

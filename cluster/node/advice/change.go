@@ -109,9 +109,9 @@ func (c *Change) Warn(ctx context.Context, s State, status record.Status) {
 	c.warnDetachedZones(ctx, s)
 	c.warnLostViews(ctx, s)
 	c.hintJournalLimits(ctx, s)
-	countOwned := s.countOwnedOnce()
+	owned := countRecordsOfRemoved(s, c.identities)
 	for _, identity := range c.identities {
-		identity.warn(ctx, s, c.rules, countOwned)
+		identity.warn(ctx, s, c.rules, owned)
 	}
 	warnLastAdministrator(ctx, s, c.identities)
 	for _, r := range c.rules {
@@ -155,21 +155,17 @@ func withoutView(r *access.Rule) string {
 
 // warnViewUpdates warns if a new rule for updates disagrees with another one of its client.
 func warnViewUpdates(ctx context.Context, s State, added *access.Rule) {
-	for _, other := range s.Rules() {
+	for _, other := range s.rulesSharingZone(added) {
 		hasOtherView := added.Allow&other.Allow&access.Update != 0 && other.View != added.View
 		if !hasOtherView || other.Key != added.Key {
 			continue
 		}
 
-		if sharesZone(added, other) && sharesAddress(added, other) {
+		if sharesAddress(added, other) {
 			code("rules_disagree").warnf(ctx, "rules %d and %d have different views, so updates that match both are refused; "+
 				"use a key for each view", other.ID, added.ID)
 		}
 	}
-}
-
-func sharesZone(a, b *access.Rule) bool {
-	return a.Zone == access.EveryZone || b.Zone == access.EveryZone || slices.ContainsFunc(a.Apexes(), b.NamesZone)
 }
 
 // sharesAddress reports whether two rules for the same key, or with only prefixes, can match one client.
@@ -193,7 +189,7 @@ func warnClosedTransfers(ctx context.Context, s State, added *access.Rule) {
 
 	side := s.side()
 	closed := map[string]bool{}
-	for _, r := range s.Rules() {
+	for _, r := range s.rulesSharingZone(added) {
 		for _, zone := range r.Apexes() {
 			isCovered := r.Allow&access.Query != 0 && (added.Zone == access.EveryZone || added.NamesZone(zone))
 			if isCovered && s.hasZone(zone) && len(side.Secondaries(zone)) == 0 {

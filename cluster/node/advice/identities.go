@@ -93,11 +93,25 @@ func newIdentityChange(before settinglist.Reader, op *record.Op) identityChange 
 	return c
 }
 
-func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange, countOwned func() map[record.OwnerID]int) {
+func (c identityChange) isRemoval() bool { return c.was != c.is && c.is.Name == "" }
+
+// countRecordsOfRemoved returns the number of records of each identity that a change removes. It counts them
+// together, since a change may remove hundreds of keys.
+func countRecordsOfRemoved(s State, changes []identityChange) map[record.OwnerID]int {
+	var owners []record.OwnerID
+	for _, c := range changes {
+		if c.isRemoval() {
+			owners = append(owners, c.client(c.was.Name).OwnerID())
+		}
+	}
+	return operator.CountByOwner(s.View, slices.Values(s.View.ZonesOfOwners(owners)))
+}
+
+func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange, owned map[record.OwnerID]int) {
 	switch {
 	case c.was == c.is:
-	case c.is.Name == "":
-		warnRemovedIdentity(ctx, c.client(c.was.Name), countOwned())
+	case c.isRemoval():
+		warnRemovedIdentity(ctx, c.client(c.was.Name), owned)
 	case c.list == record.SettingToken && c.was.Name != c.is.Name:
 		warnAddedToken(ctx, s.without(rules), c.is.Name, c.is.Role)
 	case c.list == record.SettingUser && c.was.Name == c.is.Name:

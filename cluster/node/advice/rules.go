@@ -87,7 +87,7 @@ func warnMatchingTokens(ctx context.Context, s State, added *access.Rule) {
 // warnLimitedRules warns if a new rule limits other rules of its key, token, user or group, or is
 // limited by one. A secondary with that key would lose most of the zone.
 func warnLimitedRules(ctx context.Context, s State, added *access.Rule) {
-	for _, other := range s.Rules() {
+	for _, other := range s.rulesSharingZone(added) {
 		own := added
 		if other.Own {
 			own, other = other, own
@@ -111,7 +111,7 @@ func warnLimitedRules(ctx context.Context, s State, added *access.Rule) {
 // warnLimitedTargets warns of NOTIFY targets of a zone whose key is limited to its own records.
 func warnLimitedTargets(ctx context.Context, s State, apex record.Name) {
 	for _, target := range s.notifyTargets(apex) {
-		rules := s.Rules()
+		rules := s.rulesOfZone(apex)
 		if i := slices.IndexFunc(rules, func(r *access.Rule) bool { return r.Limits(access.Client{Key: target.Key}, apex) }); i >= 0 {
 			code("secondary_limited").in(apex).warnf(ctx, "%s gets no NOTIFY and cannot transfer the whole zone, "+
 				"because rule %d limits its key to its own records; use another key for secondaries", target, rules[i].ID)

@@ -3,11 +3,9 @@ package advice
 import (
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/cluster/zones/hazard"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -38,8 +36,19 @@ func (s State) without(written []ruleChange) State {
 }
 
 // Rules returns the access rules.
-func (s State) Rules() []*access.Rule {
-	rules := s.Access.At(s.View).Rules()
+func (s State) Rules() []*access.Rule { return s.withoutIgnored(s.Access.At(s.View).Rules()) }
+
+// rulesSharingZone returns the access rules that have a zone in common with r.
+func (s State) rulesSharingZone(r *access.Rule) []*access.Rule {
+	return s.withoutIgnored(s.Access.At(s.View).RulesSharingZone(r))
+}
+
+// rulesOfZone returns the access rules that name a zone, or are for every zone.
+func (s State) rulesOfZone(apex record.Name) []*access.Rule {
+	return s.rulesSharingZone(&access.Rule{Zone: apex})
+}
+
+func (s State) withoutIgnored(rules []*access.Rule) []*access.Rule {
 	if len(s.ignoredRules) == 0 {
 		return rules
 	}
@@ -56,12 +65,6 @@ func (s State) side() *hazard.Side {
 func (s State) tokens() []tokens.Token {
 	list, _ := s.ListTokens() // see State
 	return list
-}
-
-// countOwnedOnce returns a function that counts the records of each owner at its first call. That reads all
-// zones, and a change may remove hundreds of keys.
-func (s State) countOwnedOnce() func() map[record.OwnerID]int {
-	return sync.OnceValue(func() map[record.OwnerID]int { return operator.CountByOwner(s.View) })
 }
 
 func (s State) hasKey(name record.Name) bool { return access.HasKey(s.View, name) }

@@ -45,12 +45,12 @@ func warnChangedZones(ctx context.Context, s State, ops []record.Op, status reco
 				key, suggest.Command("eider key add %v", key))
 		}
 	}
-	earlier := sync.OnceValue(func() []*access.Rule { return s.without(rulesWrittenBy(ops)).Rules() })
+	earlier := sync.OnceValue(func() State { return s.without(rulesWrittenBy(ops)) })
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
 			if status == record.OK {
-				warnZoneRules(ctx, earlier(), op.Name)
+				warnZoneRules(ctx, earlier().rulesOfZone(op.Name), op.Name)
 			}
 			warnNewZone(ctx, s, op)
 		case op.IsZoneSetting(record.ZoneNotify):
