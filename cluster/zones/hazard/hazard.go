@@ -62,6 +62,19 @@ type Step struct {
 	// RulesAtDeletion returns the values that the slots of rules had when a zone was deleted, for the slots that
 	// were written since. If it is nil, the rules count as unchanged.
 	RulesAtDeletion func(apex record.Name) map[record.Setting][]byte
+
+	returning map[record.Name]bool // see isReturning
+}
+
+// isReturning reports whether a zone is among Returning, which a restore can fill with all zones.
+func (s *Step) isReturning(apex record.Name) bool {
+	if s.returning == nil {
+		s.returning = make(map[record.Name]bool, len(s.Returning))
+		for _, zone := range s.Returning {
+			s.returning[zone] = true
+		}
+	}
+	return s.returning[apex]
 }
 
 // IsSetting reports whether a setting of the cluster decides who gets a zone.

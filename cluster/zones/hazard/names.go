@@ -21,8 +21,8 @@ type holder struct {
 	token, user string
 }
 
-// has reports whether a rule names the holder.
-func (h holder) has(r *access.Rule) bool { return h == holder{r.Key, r.Token, r.User} }
+// holderOf returns the holder that a rule names. It is zero for a rule for other clients.
+func holderOf(r *access.Rule) holder { return holder{r.Key, r.Token, r.User} }
 
 func (h holder) String() string {
 	switch {
@@ -87,10 +87,19 @@ func (s *Step) findNewHolders(found *findings) {
 		return
 	}
 
-	rules := slices.Concat(s.After.Rules.Rules(), s.After.Rules.DormantRules())
+	rulesOf := make(map[holder][]*access.Rule, len(added))
 	for _, h := range added {
-		for _, r := range rules {
-			if !h.has(r) || s.isGrant(r) {
+		rulesOf[h] = nil
+	}
+	for _, r := range slices.Concat(s.After.Rules.Rules(), s.After.Rules.DormantRules()) {
+		if rules, isAdded := rulesOf[holderOf(r)]; isAdded {
+			rulesOf[holderOf(r)] = append(rules, r)
+		}
+	}
+
+	for _, h := range added {
+		for _, r := range rulesOf[h] {
+			if s.isGrant(r) {
 				continue
 			}
 
@@ -129,7 +138,7 @@ func (s *Step) findEarlierGenerations(found *findings) {
 func (s *Step) returnsToDeletedName(apex record.Name) bool {
 	_, wasDeleted := s.Before.Tombstone(apex)
 	isBack := !s.Before.hasZone(apex) && s.After.hasZone(apex)
-	return wasDeleted && isBack && slices.Contains(s.Returning, apex)
+	return wasDeleted && isBack && s.isReturning(apex)
 }
 
 // isLastDeleted reports whether the zone that was deleted last returns to a name.

@@ -48,9 +48,7 @@ func (s *Step) findLiftedLimits(found *findings) {
 
 	// A client that the change removes has no access left.
 	removed := s.holdersOnlyIn(s.Before, s.After)
-	limits = slices.DeleteFunc(limits, func(r *access.Rule) bool {
-		return slices.ContainsFunc(removed, func(h holder) bool { return h.has(r) })
-	})
+	limits = slices.DeleteFunc(limits, func(r *access.Rule) bool { return slices.Contains(removed, holderOf(r)) })
 
 	for _, lifted := range access.LiftedLimits(s.Before, s.After, limits) {
 		found.add(liftedLimitHarm(lifted.Removed, lifted.Wider), lifted.Zone)
