@@ -146,7 +146,7 @@ func Objects(view store.Reader) []client.DeclaredObject {
 	for _, v := range zoneconfig.ClientViews(view) {
 		objects[objectID{client.KindView, v.Name}] = client.DeclaredObject{View: &v}
 	}
-	for text, rules := range l.indexRules().byText {
+	for text, rules := range l.indexRulesIn(view).byText {
 		object := ruleObject(&rules[0])
 		object.Missing = !hasAwakeRule(rules)
 		objects[objectID{client.KindRule, text}] = object

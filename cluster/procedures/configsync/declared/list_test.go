@@ -1,6 +1,7 @@
 package declared
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
@@ -42,6 +44,34 @@ func TestListHasRoomForAllObjects(t *testing.T) {
 			require.Same(t, &entryList.Kind, settinglist.KindOf(id), "setting %#x", uint16(id))
 		}
 	}
+}
+
+func TestStepOfASyncFormatsNoRulesOfOtherKeys(t *testing.T) {
+	ruleOf := func(i int) access.Rule {
+		name := record.MustName(fmt.Sprintf("k%d.test.", i))
+		return access.Rule{Zone: name, Key: name, Allow: access.Update}
+	}
+	allocationsWith := func(rules int) float64 {
+		state := settings{}
+		kind := settinglist.KindOf(record.SettingRules)
+		edit := kind.Edit(state)
+		for i := range rules {
+			value, err := json.Marshal(ruleOf(i))
+			require.NoError(t, err)
+			edit.Write(kind.Setting(i), value)
+		}
+		edit.SetUsed(kind, rules)
+		change, err := edit.Change()
+		state.apply(t, change, err)
+
+		return testing.AllocsPerRun(10, func() {
+			added, _, err := Read(state).DeclareRules("git", []access.Rule{ruleOf(0), ruleOf(rules)})
+			require.NoError(t, err)
+			require.Len(t, added, 1, "the first rule exists")
+		})
+	}
+
+	assert.Less(t, allocationsWith(300), 1.5*allocationsWith(30))
 }
 
 func sampleKey(version int) *tsig.Key {

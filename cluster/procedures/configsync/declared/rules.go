@@ -63,15 +63,20 @@ func LimitsOtherRules(r *access.Rule) bool { return r.Own || r.View != "" }
 // ruleIndex finds the stored rules that belong to entries.
 type ruleIndex struct {
 	list   *List
-	byText map[string][]access.Rule // all rules, by [RuleName]
+	byText map[string][]access.Rule // the indexed rules, by [RuleName]
 
 	undeclared map[string][]access.Rule // rules without an entry, by [nameWithoutZones]; nil until its first use
 }
 
-func (l *List) indexRules() *ruleIndex { return l.indexRulesIn(l.view) }
+func (l *List) indexRulesIn(view access.Reader) *ruleIndex { return l.indexRules(access.RulesIn(view)) }
 
-func (l *List) indexRulesIn(view access.Reader) *ruleIndex {
-	rules := access.RulesIn(view)
+// indexRulesWithKeys returns an index for the entries whose rules have one of some keys. The empty name
+// stands for the rules without a key. A long sync has many steps, and each would otherwise format all rules.
+func (l *List) indexRulesWithKeys(keys map[record.Name]bool) *ruleIndex {
+	return l.indexRules(slices.DeleteFunc(access.RulesIn(l.view), func(r access.Rule) bool { return !keys[r.Key.Lower()] }))
+}
+
+func (l *List) indexRules(rules []access.Rule) *ruleIndex {
 	index := &ruleIndex{list: l, byText: make(map[string][]access.Rule, len(rules))}
 	for _, r := range rules {
 		text := RuleName(r)
@@ -123,7 +128,12 @@ func appendIDs(ids []int, rules []access.Rule) []int {
 // must add, and the IDs of those that it must remove: the dormant rules and the remains that the
 // added ones replace.
 func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added []access.Rule, replaced []int, err error) {
-	index := l.indexRules()
+	keys := map[record.Name]bool{}
+	for _, r := range wanted {
+		keys[r.Key.Lower()] = true
+	}
+
+	index := l.indexRulesWithKeys(keys)
 	var damaged []entry
 	isListed := map[objectID]bool{}
 
@@ -166,7 +176,14 @@ func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added [
 // ReleaseRules drops the entries of rules that the file of owner no longer declares. names are
 // results of [RuleName]. It returns the IDs of the rules that the caller must remove.
 func (l *List) ReleaseRules(owner record.OwnerID, names []string) (removed []int, err error) {
-	index := l.indexRules()
+	keys := map[record.Name]bool{}
+	for _, name := range names {
+		if r := l.entries[objectID{client.KindRule, name}].Rule; r != nil {
+			keys[r.Key.Lower()] = true
+		}
+	}
+
+	index := l.indexRulesWithKeys(keys)
 	for _, name := range names {
 		id := objectID{client.KindRule, name}
 		isOwn, err := l.owns(owner, id)
@@ -184,12 +201,16 @@ func (l *List) ReleaseRules(owner record.OwnerID, names []string) (removed []int
 
 // OwnerOfRule returns the owner that declares the rule with an ID, or "".
 func OwnerOfRule(view access.Reader, id int) record.OwnerID {
-	if entryList.Used(view) == 0 {
+	if entryList.Used(view) == 0 || id < 1 || id > record.MaxCredentials {
+		return ""
+	}
+	rule := access.RuleAt(view, record.SettingRules+record.Setting(id-1))
+	if rule == nil {
 		return ""
 	}
 
 	l := Read(view)
-	index := l.indexRules()
+	index := l.indexRulesWithKeys(map[record.Name]bool{rule.Key.Lower(): true})
 	for _, e := range l.entries {
 		if e.Rule != nil && slices.ContainsFunc(index.rulesOf(&e), func(r access.Rule) bool { return r.ID == id }) {
 			return e.Owner
