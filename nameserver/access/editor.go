@@ -255,10 +255,15 @@ func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (reco
 
 // removalStep returns the step that removes keys with all their rules. The names are in lower case.
 func (e *Editor) removalStep(names []record.Name) editStep {
+	isRemoved := make(map[record.Name]bool, len(names))
+	for _, name := range names {
+		isRemoved[name] = true
+	}
+
 	return func(edit *settinglist.Edit) error {
-		for _, r := range RulesIn(edit) {
-			if slices.Contains(names, r.Key) {
-				edit.Write(ruleList.Setting(r.ID-1), nil)
+		for slot, r := range ruleList.All(edit.Before()) {
+			if isRemoved[r.Key] {
+				edit.Write(ruleList.Setting(slot), nil)
 			}
 		}
 

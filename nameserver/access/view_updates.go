@@ -67,7 +67,8 @@ func checkOwnKey(view Reader, r *Rule, replaced int) error {
 		return nil
 	}
 
-	for _, other := range RulesIn(view) {
+	for slot, other := range ruleList.All(view) { // an import calls this for each rule, so it builds no list
+		other.ID = slot + 1
 		conflicts := (r.Own && other.UpdatesView()) || (other.Own && r.UpdatesView())
 		if conflicts && other.Key == r.Key && other.ID != replaced {
 			return fmt.Errorf("the key %v cannot have rules with --own and for updates into a view, whose records have no owner; "+
