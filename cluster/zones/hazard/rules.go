@@ -23,6 +23,11 @@ func (s *Step) findOpenedZones(found *findings) {
 		Effect: "no rule for queries remains, so all clients can query",
 		Remedy: "add the new rule first",
 	}
+	openedOnReturn := operator.Harm{
+		Hazard: operator.Exposure,
+		Effect: "no rule for queries remains, so if it is loaded again, all clients can query the deleted zone",
+		Remedy: "leave the rule for the deleted zone (`eider acl remove NUMBER --zone ZONES` removes it from only its other zones)",
+	}
 
 	for _, removed := range s.writtenRulesIn(s.Before) {
 		if removed.Allow&access.Query == 0 {
@@ -32,8 +37,11 @@ func (s *Step) findOpenedZones(found *findings) {
 		for _, apex := range removed.Apexes() {
 			_, isDeleted := s.After.Tombstone(apex)
 			hasRecords := (s.After.hasZone(apex) || isDeleted) && !s.After.isCatalog(apex)
-			if hasRecords && s.Before.Rules.IsClosed(apex) && !s.After.Rules.HasQueryRules(apex) {
+			switch isOpened := hasRecords && s.Before.Rules.IsClosed(apex) && !s.After.Rules.HasQueryRules(apex); {
+			case isOpened && s.After.hasZone(apex):
 				found.add(opened, apex)
+			case isOpened:
+				found.add(openedOnReturn, apex)
 			}
 		}
 	}

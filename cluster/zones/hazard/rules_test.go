@@ -122,6 +122,17 @@ func TestRemovalOfAKeyIsJudgedAsAWhole(t *testing.T) {
 	}
 }
 
+func TestDeletedZoneHasItsOwnRemedy(t *testing.T) {
+	c := newCluster(t, query(office))
+	c.store.Must(record.DeleteZoneOp(shop))
+
+	harms := c.harmsOf(func() { c.removeRule(1) })
+
+	require.Len(t, harms, 1)
+	assert.Contains(t, harms[0].String(), "the deleted zone shop.test.")
+	assert.Contains(t, harms[0].Remedy, "leave the rule")
+}
+
 func TestCatalogNeedsNoRuleForQueries(t *testing.T) {
 	c := newCluster(t, query(key))
 	c.set("shop.test", "catalog=producer")
