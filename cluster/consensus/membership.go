@@ -94,7 +94,7 @@ var errRetry = errors.New("not yet")
 func (n *Node) ChangeMembers(ctx context.Context, op MemberOp) (uint64, error) {
 	if op.Kind == MemberUpgrade {
 		if older := n.nodesBelowLevel(ctx, FeatureLevel); older != "" {
-			return 0, fmt.Errorf("the upgrade can only be finished when every node runs its release%s", older)
+			return 0, fmt.Errorf("the upgrade can only be finished when every node runs the new release%s", older)
 		}
 	}
 

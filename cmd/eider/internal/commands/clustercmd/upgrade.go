@@ -49,7 +49,7 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 		return err
 	}
 	if older := nodesToUpgrade(st.Nodes); len(older) > 0 {
-		return fmt.Errorf("the upgrade can only be finished when every node runs its release: an older release is running on node %s",
+		return fmt.Errorf("the upgrade can only be finished when every node runs the new release: an older release is running on node %s",
 			strings.Join(older, ", node "))
 	}
 	return output.Unchanged(c, noUpgrade)
