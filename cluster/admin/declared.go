@@ -65,9 +65,9 @@ func (o *accessOps) parseDeclaredKeys(in []client.Key) (keys []*tsig.Key, _ erro
 }
 
 // EditDeclared applies the keys, views or rules of an edit, or their removal. detach is called before keys
-// are removed. A deleted zone whose last rule for queries leaves the file stays closed, since the gate would
-// otherwise refuse every sync. EditDeclared returns such zones.
-func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, detach func([]record.Name) error,
+// are removed. Unless mayOpen is set, a deleted zone whose last rule for queries leaves the file stays closed,
+// since the gate would otherwise refuse every sync. EditDeclared returns such zones.
+func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, mayOpen bool, detach func([]record.Name) error,
 ) (closed []record.Name, _ error) {
 	if o.access == nil {
 		return nil, errNoKeys
@@ -84,7 +84,7 @@ func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, d
 	case len(in.Keys) > 0:
 		list, err = o.declareKeys(ctx, view, in)
 	case len(in.RemoveKeys) > 0:
-		list, closed, err = o.releaseKeys(ctx, view, in, detach)
+		list, closed, err = o.releaseKeys(ctx, view, in, mayOpen, detach)
 	case len(in.Views) > 0:
 		list, err = o.declareViews(ctx, view, in)
 	case len(in.RemoveViews) > 0:
@@ -92,7 +92,7 @@ func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, d
 	case len(in.Rules) > 0:
 		list, err = o.declareRules(ctx, view, in)
 	default:
-		list, closed, err = o.releaseRules(ctx, view, in)
+		list, closed, err = o.releaseRules(ctx, view, in, mayOpen)
 	}
 	if err != nil {
 		return nil, err
@@ -154,7 +154,8 @@ func (o *accessOps) declareKeys(ctx context.Context, view store.Reader, in *clie
 	return list.List, o.access.SetKeys(ctx, added, replaced)
 }
 
-func (o *accessOps) releaseKeys(ctx context.Context, view store.Reader, in *client.DeclaredEdit, detach func([]record.Name) error,
+func (o *accessOps) releaseKeys(ctx context.Context, view store.Reader, in *client.DeclaredEdit, mayOpen bool,
+	detach func([]record.Name) error,
 ) (_ *declared.List, closed []record.Name, _ error) {
 	list := declared.ReadKeys(view, o.access.Secret)
 	names, err := list.Release(in.Owner, in.RemoveKeys)
@@ -162,9 +163,11 @@ func (o *accessOps) releaseKeys(ctx context.Context, view store.Reader, in *clie
 		return list.List, nil, err
 	}
 
-	closed, err = o.access.CloseDeletedZones(ctx, func(_ int, key record.Name) bool { return slices.Contains(names, key) })
-	if err != nil {
-		return nil, nil, err
+	if !mayOpen {
+		closed, err = o.access.CloseDeletedZones(ctx, func(_ int, key record.Name) bool { return slices.Contains(names, key) })
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	if err := detach(names); err != nil {
 		return nil, nil, err
@@ -230,7 +233,7 @@ func (o *accessOps) declareRules(ctx context.Context, view store.Reader, in *cli
 	return list, o.access.ExchangeRules(ctx, added, replaced)
 }
 
-func (o *accessOps) releaseRules(ctx context.Context, view store.Reader, in *client.DeclaredEdit,
+func (o *accessOps) releaseRules(ctx context.Context, view store.Reader, in *client.DeclaredEdit, mayOpen bool,
 ) (_ *declared.List, closed []record.Name, _ error) {
 	list := declared.Read(view)
 	removed, err := list.ReleaseRules(in.Owner, in.RemoveRules)
@@ -238,9 +241,11 @@ func (o *accessOps) releaseRules(ctx context.Context, view store.Reader, in *cli
 		return list, nil, err
 	}
 
-	closed, err = o.access.CloseDeletedZones(ctx, func(id int, _ record.Name) bool { return slices.Contains(removed, id) })
-	if err != nil {
-		return nil, nil, err
+	if !mayOpen {
+		closed, err = o.access.CloseDeletedZones(ctx, func(id int, _ record.Name) bool { return slices.Contains(removed, id) })
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	return list, closed, o.access.ExchangeRules(ctx, nil, removed)
 }

@@ -145,9 +145,11 @@ func editDeclaredObjects(ctx context.Context, c *endpoint.Call, in *client.Decla
 		ctx = operator.WithConsent(ctx, operator.Secondary)
 	}
 
+	mayOpen := operator.Accepts(ctx, operator.Exposure) // the steps in the sandbox always have this consent
 	var closed []record.Name
 	res, err := admin.InOneChange(ctx, c.Admin, func(ctx context.Context, sandbox *admin.Server) (err error) {
-		closed, err = sandbox.EditDeclared(ctx, in, func(keys []record.Name) error { return connect.DetachKeys(ctx, sandbox, keys) })
+		detach := func(keys []record.Name) error { return connect.DetachKeys(ctx, sandbox, keys) }
+		closed, err = sandbox.EditDeclared(ctx, in, mayOpen, detach)
 		return err
 	})
 	if err != nil || res.Status != record.OK {
@@ -157,7 +159,8 @@ func editDeclaredObjects(ctx context.Context, c *endpoint.Call, in *client.Decla
 	c.Admin.AuditDeclared(ctx, in, res.Index)
 	for _, apex := range closed {
 		operator.Topic{Code: "queries_closed", Zone: apex.String()}.Warn(ctx, fmt.Sprintf(
-			"the deleted zone %v loses its last rule for queries; one that admits no client keeps it private if it returns", apex))
+			"the deleted zone %v loses its last rule for queries; one that admits no client takes its place, "+
+				"and also closes a new zone of that name until you remove it", apex))
 	}
 	return nil
 }

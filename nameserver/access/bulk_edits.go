@@ -114,9 +114,14 @@ func (e *Editor) CloseDeletedZones(ctx context.Context, willGo func(id int, key 
 	former := restrictionsOfEntries(entries)
 	var rules []Rule
 	for _, zone := range zones {
-		rule := noClients.WithZones(zone)
-		rule.Hidden = former.Hides(zone.Key())
-		rules = append(rules, rule)
+		rules = append(rules, Placeholder(zone, former.Hides(zone.Key())))
 	}
 	return zones, e.ExchangeRules(ctx, rules, nil)
+}
+
+// Placeholder returns the rule that keeps a zone closed in the absence of its own rules for queries.
+func Placeholder(zone record.Name, isHidden bool) Rule {
+	rule := noClients.WithZones(zone)
+	rule.Hidden = isHidden
+	return rule
 }

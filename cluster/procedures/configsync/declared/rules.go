@@ -125,12 +125,15 @@ func appendIDs(ids []int, rules []access.Rule) []int {
 }
 
 // DeclareRules records owner as the owner of the wanted rules. It returns the rules that the caller
-// must add, and the IDs of those that it must remove: the dormant rules and the remains that the
-// added ones replace.
+// must add, and the IDs of those that it must remove: the dormant rules, the remains and the
+// placeholders that the added ones replace.
 func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added []access.Rule, replaced []int, err error) {
 	keys := map[record.Name]bool{}
 	for _, r := range wanted {
 		keys[r.Key.Lower()] = true
+		if r.Allow&access.Query != 0 {
+			keys[""] = true // for the placeholders
+		}
 	}
 
 	index := l.indexRulesWithKeys(keys)
@@ -170,7 +173,26 @@ func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added [
 	for i := range damaged {
 		replaced = appendIDs(replaced, index.rulesOf(&damaged[i]))
 	}
+	for i := range added {
+		replaced = appendIDs(replaced, index.placeholdersFor(&added[i]))
+	}
 	return added, replaced, nil
+}
+
+// placeholdersFor returns the undeclared rules that have kept the zones of r closed while it was missing.
+// If they stayed, they would refuse all clients once r leaves the file to make a zone public.
+func (x *ruleIndex) placeholdersFor(r *access.Rule) (rules []access.Rule) {
+	if r.Allow&access.Query == 0 {
+		return nil
+	}
+
+	for _, zone := range r.Apexes() {
+		text := RuleName(access.Placeholder(zone, r.Hidden))
+		if _, isDeclared := x.list.entries[objectID{client.KindRule, text}]; !isDeclared {
+			rules = append(rules, x.byText[text]...)
+		}
+	}
+	return rules
 }
 
 // ReleaseRules drops the entries of rules that the file of owner no longer declares. names are
