@@ -265,7 +265,7 @@ func (f *featureFixture) change() {
 		if f.restricted {
 			f.run("acl", "remove", "2", "--force") // the first rule is that of the secondary
 		} else {
-			f.run("acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/29", "--allow", "query")
+			f.run("acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/29", "--allow", "query", "--force=exposure")
 		}
 		f.restricted = !f.restricted
 	case n < 98: // a dump loads to the same content

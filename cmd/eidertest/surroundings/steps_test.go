@@ -277,7 +277,12 @@ func planBulkSet(w *world) action {
 
 func planClose(w *world) action {
 	return w.withZone(isOpen, func(apex string) {
-		w.must("eider zone set %s member=", apex)
+		// A NOTIFY target of the zone itself stays listed, and may lose the rule that it had through the catalog.
+		if notify := w.zones[apex].settings["notify"]; notify == "" || notify == "off" {
+			w.must("eider zone set %s member=", apex)
+		} else {
+			w.must("eider zone set %s member= --force=secondary", apex)
+		}
 		w.release(apex) // the manual gives this command for that purpose
 
 		// This is refused if the zone has a secondary of its own.
