@@ -4,7 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/consensus/peerconn"
 )
 
 // Messages on stale idle connections are repeated. Other errors are returned immediately.
@@ -33,4 +40,37 @@ func TestRetryStaleConns(t *testing.T) {
 			t.Errorf("%s: %v after %d messages, want %v after %d", tt.rule, err, sent, tt.then, tt.sent)
 		}
 	}
+}
+
+// A port closes its connections when the cluster starts to require a proof, or retires a secret. The library
+// keeps the idle ones, and each would otherwise cost an election.
+func TestVotesSurviveConnectionsThatThisNodeHasClosed(t *testing.T) {
+	dialed := make(chan net.Conn, transportPool)
+	dial := func(network, address string, timeout time.Duration) (net.Conn, error) {
+		conn, err := net.DialTimeout(network, address, timeout)
+		if err == nil {
+			dialed <- conn
+		}
+		return conn, err
+	}
+	candidate := transportWithPort(t, openGate{id: "a"}, Options{}, peerconn.Options{Dial: dial})
+	voter := testTransport(t, "b")
+	go func() {
+		for {
+			select {
+			case rpc := <-voter.Consumer():
+				rpc.Respond(&raft.RequestPreVoteResponse{Granted: true}, nil)
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+	ask := func() error {
+		return candidate.RequestPreVote("b", voter.LocalAddr(), &raft.RequestPreVoteRequest{Term: 7}, new(raft.RequestPreVoteResponse))
+	}
+
+	require.NoError(t, ask())
+	require.NoError(t, (<-dialed).Close())
+
+	require.NoError(t, ask())
 }

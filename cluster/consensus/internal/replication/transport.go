@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -359,15 +360,21 @@ func (t *Transport) RequestVote(
 }
 
 // retryStaleConns sends an idempotent message again as long as it fails because of a stale idle
-// connection. After a node restarts, the first message on each old connection fails, which would
-// lose an election.
+// connection. After a node restarts, or either port closes its unproven connections, the first
+// message on each old connection fails, which would lose an election.
 func retryStaleConns(send func() error) (err error) {
 	for range transportPool + 1 {
-		if err = send(); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+		if err = send(); !isStaleConn(err) {
 			break
 		}
 	}
 	return err
+}
+
+// isStaleConn reports whether an error means that either end had closed the connection.
+func isStaleConn(err error) bool {
+	isClosedByPeer := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return isClosedByPeer || errors.Is(err, net.ErrClosed)
 }
 
 // TimeoutNow makes a node start an election.

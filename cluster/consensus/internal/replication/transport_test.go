@@ -50,11 +50,19 @@ func testTransportWith(t *testing.T, gate openGate, o Options) *Transport {
 // locatingTransport returns a transport that dials IDs at the result of locate, unless that is nil.
 func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id string) string) *Transport {
 	t.Helper()
+	return transportWithPort(t, gate, o, peerconn.Options{Locate: locate})
+}
+
+// transportWithPort returns a transport whose port has further options.
+func transportWithPort(t *testing.T, gate openGate, o Options, port peerconn.Options) *Transport {
+	t.Helper()
 	l, err := peerconn.Listen("127.0.0.1:0", false)
 	require.NoError(t, err)
-	p := peerconn.New(
-		peerconn.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate},
-	)
+	port.Listener = l
+	port.Advertise = l.Addr().String()
+	port.Log = slog.New(slog.DiscardHandler)
+	port.Gate = gate
+	p := peerconn.New(port)
 	p.Start()
 	t.Cleanup(p.Close)
 	s := peerconn.NewStream(p)
