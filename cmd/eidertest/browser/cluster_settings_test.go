@@ -13,7 +13,8 @@ func TestLongClusterSettings(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	b := startBrowser(t)
-	c, token := startCluster(t)
+	noBackups := map[string]any{"dir": "off"} // so the nodes ignore backup.keep
+	c, token := startClusterWith(t, map[string]any{"secret_file": "secret.key", "backup": noBackups})
 	require.NoError(t, c.Nodes[1].Own(map[string]any{"stale_limit": "1h"}))
 	runEider(t, c, "config", "reload", "-n", "1")
 	runEider(t, c, "config", "set", "stale_limit=24h", "check_allow=10.0.0.0/8,:8080", "backup.keep=3")

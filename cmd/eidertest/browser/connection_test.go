@@ -186,8 +186,20 @@ func TestLongHangingNode(t *testing.T) {
 	p.step("a form says that its outcome is unknown", "#/views", func() {
 		p.click("Add view")
 		p.typeInto("dialog [name=prefixes]", "10.0.0.0/8")
-		freeze(p.T, c.Nodes[0])
+
+		// The form sends a dry run first. The node freezes between that and the change.
+		eval[any](p, `{
+			const realFetch = window.fetch;
+			window.fetch = async (path, init) => {
+				if (init.method === 'POST' && !path.includes('dry_run')) await new Promise((resolve) => (window.sendChange = resolve));
+				return realFetch(path, init);
+			};
+		} null`)
 		p.typeInto("dialog input", "late\n")
+		p.wait(`Boolean(window.sendChange)`)
+		freeze(p.T, c.Nodes[0])
+		eval[any](p, `void window.sendChange()`)
+
 		p.waitForText("Outcome unknown")
 		p.wantNoText("Not committed")
 		p.inspect("hanging-form")

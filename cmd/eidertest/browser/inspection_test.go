@@ -198,5 +198,5 @@ func TestLongChangeRole(t *testing.T) {
 	alice.click("Change role")
 	alice.confirmWarning("alice")
 	alice.wait(`!document.querySelector('dialog, a[href="#/statistics"]') && document.querySelector('a[href="#/lookup"]')`)
-	alice.wantNoErrors()
+	alice.wantNoErrors("status of 403") // the page may reload its lists before it learns of the new role
 }
