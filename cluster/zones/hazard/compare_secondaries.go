@@ -190,7 +190,7 @@ func (s *Step) lossesOf(apex record.Name) (harms []operator.Harm) {
 // the servers that either side lists for the zone.
 //
 // A server that is listed without a key may share the key of another server, but need not have it. So such
-// a key is no substitute for a rule that has admitted the server without that key.
+// a key does not replace a rule that has admitted the server without that key.
 func (s *Step) newObstacle(before *Side, addr netip.AddrPort, known []notify.Target, apex record.Name) string {
 	keys := s.After.keysOf(addr, known, apex)
 	if why := s.After.obstacle(addr, keys, apex); why != "" || !slices.Contains(keys, "") {

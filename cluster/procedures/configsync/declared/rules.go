@@ -71,7 +71,7 @@ type ruleIndex struct {
 func (l *List) indexRulesIn(view access.Reader) *ruleIndex { return l.indexRules(access.RulesIn(view)) }
 
 // indexRulesWithKeys returns an index for the entries whose rules have one of some keys. The empty name
-// stands for the rules without a key. A long sync has many steps, and each would otherwise format all rules.
+// selects the rules without a key. A long sync has many steps, and each would otherwise format all rules.
 func (l *List) indexRulesWithKeys(keys map[record.Name]bool) *ruleIndex {
 	return l.indexRules(slices.DeleteFunc(access.RulesIn(l.view), func(r access.Rule) bool { return !keys[r.Key.Lower()] }))
 }
