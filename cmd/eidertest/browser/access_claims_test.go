@@ -79,7 +79,7 @@ func TestLongAccessIsStatedTruly(t *testing.T) {
 		p.inspect("connect-reading")
 	})
 
-	run("connect bind zone.test --address 192.0.2.53 --credential outside")
+	run("connect bind zone.test --address 127.0.0.1@9 --credential outside")
 	p.step("a secondary is disconnected with its key", home+"/secondaries", func() {
 		p.waitForText("key outside")
 		p.inspect("secondaries-disconnect")

@@ -310,7 +310,7 @@ func TestUndoOfUnconfirmedChangeLeavesZoneValid(t *testing.T) {
 		{name: "a setting that was changed again", want: "notify= of signed.test.", change: func(z presignedZone) {
 			z.run("zone", "replace", z.apex, z.validFile(10))
 			z.run("zone", "set", z.apex, "notify=off", "--confirm", "1h")
-			z.run("zone", "set", z.apex, "notify=192.0.2.7")
+			z.run("zone", "set", z.apex, "notify=127.0.0.1@9")
 		}},
 		{name: "a deletion", want: "OK", change: func(z presignedZone) {
 			z.run("zone", "replace", z.apex, z.validFile(10))

@@ -661,8 +661,8 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{"acl remove 1", true, "OK index="},
 		{"acl remove 1", false, "not found: rule 1"},
 		{"acl remove x", false, `invalid rule number "x"`},
-		{"zone create pulled.test primaries=192.0.2.1,192.0.2.2%K1", true, "OK index="},
-		{"zone set zone.test notify=192.0.2.1%k1 template=192.0.2.1%k1", true, "OK index="},
+		{"zone create pulled.test primaries=127.0.0.1@1,127.0.0.1@9%K1", true, "OK index="},
+		{"zone set zone.test notify=127.0.0.1@9%k1 template=192.0.2.1%k1", true, "OK index="},
 		{
 			"key remove k1", false,
 			"pulled.test. primaries, zone.test. template, zone.test. notify; `eider zone show pulled.test.` shows the value; " +
