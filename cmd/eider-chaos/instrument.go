@@ -156,5 +156,5 @@ func (n *node) setFaults(lines ...string) error {
 func (s *session) instrument(n *node) {
 	n.controlFile = filepath.Join(s.dir, n.ID+".orders")
 	n.Bin = s.instrumented
-	n.Env = []string{"EIDER_CHAOS=" + n.controlFile}
+	n.Env = []string{smallHandshakes, "EIDER_CHAOS=" + n.controlFile}
 }

@@ -43,6 +43,10 @@ func (inj *injection) requireChanges(nodes []*node) {
 	})
 }
 
+// smallHandshakes is an environment variable of all nodes, with which their TLS handshakes fit into small packets.
+// Otherwise the loss of large packets would soon end all contact, and be an ordinary partition.
+const smallHandshakes = "GODEBUG=tlsmlkem=0"
+
 // dropLargeToFollower lets only small packets reach a follower, such as heartbeats.
 func dropLargeToFollower(inj *injection) {
 	n := inj.follower()
@@ -290,6 +294,6 @@ func stepClocks(inj *injection) {
 	restartAll(func(n *node) {
 		n.controlFile = ""
 		n.Bin = ""
-		n.Env = nil
+		n.Env = []string{smallHandshakes}
 	})
 }

@@ -60,7 +60,6 @@ type observer struct {
 func (o *observer) createZones() error {
 	s := o.s
 	for _, args := range [][]string{
-		{"key", "init-secret"},
 		{"zone", "create", "--if-absent", healthZone, "--ns", "ns.example.net"},
 		{"zone", "create", "--if-absent", quietZone, "--ns", "ns.example.net"},
 		{"record", "add", quietName, "AAAA", quietAddress},

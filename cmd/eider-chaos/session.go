@@ -188,6 +188,7 @@ func (s *session) open() error {
 			return err
 		}
 
+		n.Env = []string{smallHandshakes}
 		member := &node{Node: n, index: i, client: client.New(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
 			s.instrument(member)
@@ -202,6 +203,13 @@ func (s *session) open() error {
 
 	if !s.signed {
 		if s.disks, err = mountDisks(s); err != nil {
+			return err
+		}
+	}
+
+	// Running nodes would replace all their connections some seconds after the secret appears, during the first fault.
+	if s.needsSecret() {
+		if err := s.eider("key", "init-secret"); err != nil {
 			return err
 		}
 	}
@@ -230,11 +238,14 @@ func (s *session) clusterConfig() map[string]any {
 	if s.logStore != "" {
 		config["log_store"] = s.logStore
 	}
-	if s.signed || s.observer != nil {
+	if s.needsSecret() {
 		config["secret_file"] = "secret.key"
 	}
 	return config
 }
+
+// needsSecret reports whether the run signs a zone. The observer has a signed zone of its own.
+func (s *session) needsSecret() bool { return s.signed || s.observer != nil }
 
 // With -apart, links have up to 20% jitter and 1% packet loss.
 const (

@@ -203,7 +203,6 @@ func (r *signedRun) start() error {
 		return err
 	}
 	for _, args := range [][]string{
-		{"key", "init-secret"},
 		{"zone", "load", "--force", apex + "=" + file},
 		{"acl", "add", "--zone", apex, "--prefix", "127.0.0.0/8", "--allow", "transfer", "--allow", "update"},
 	} {
