@@ -34,6 +34,8 @@ func BenchmarkRead(b *testing.B) {
 	for i := range 100000 {
 		fmt.Fprintf(&old, "host%d.example.org  A  10.0.0.1\nhost%d.example.org  MX  [\"mail.example.org\", 5]\n", i, i)
 	}
+	commented := "$ORIGIN example.org.\n@ 3600 IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n" +
+		strings.Repeat("; the printer in room 12, which the sales department has ordered\nhost 3600 IN A 10.0.0.1\n", 10000)
 	for _, bb := range []struct {
 		name    string
 		records int
@@ -41,6 +43,7 @@ func BenchmarkRead(b *testing.B) {
 	}{
 		{"zone=plain/records=1e6", 1000000, hostingZone(1000000)},
 		{"zone=signed/records=1e4", 10000, []byte(signed)},
+		{"zone=commented/records=1e4", 10000, []byte(commented)},
 		{"zone=ancestor/records=2e5", 200000, []byte(old.String())},
 	} {
 		b.Run(bb.name, func(b *testing.B) {

@@ -12,30 +12,30 @@ import (
 // since a user's comment may start with the same words.
 var (
 	// digError ends an attempt.
-	digError = lazy.Regexp(strings.Join([]string{
-		`^; Transfer failed\.(  Didn't start with SOA answer\.)?\s*$`,
-		`^;; communications error( to \S+)?: `,
-		`^;; [Cc]onnection timed out; `,
-		`^;; [Cc]onnection to \S+ for \S+ failed: `,
-		`^;; no servers could be reached\s*$`,
-		`^;; Got bad packet: `,
-		`^;; ERROR: short \(< header size\) message`,
-		`^;; ERROR: ID mismatch: expected ID `,
-		`^(;; )+Question section mismatch: got `,
-	}, "|"))
+	digError = lazy.Regexp(startsWithAny(
+		`; Transfer failed\.(  Didn't start with SOA answer\.)?\s*$`,
+		`;; communications error( to \S+)?: `,
+		`;; [Cc]onnection timed out; `,
+		`;; [Cc]onnection to \S+ for \S+ failed: `,
+		`;; no servers could be reached\s*$`,
+		`;; Got bad packet: `,
+		`;; ERROR: short \(< header size\) message`,
+		`;; ERROR: ID mismatch: expected ID `,
+		`(;; )+Question section mismatch: got `,
+	))
 
 	// kdigError is on standard error, and can overtake the records of the attempt that it ends.
-	kdigError = lazy.Regexp(strings.Join([]string{
-		`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) \S+\(\w+\)`,
-		`^;; ERROR: server replied with error '`,
-	}, "|"))
+	kdigError = lazy.Regexp(startsWithAny(
+		`;; ERROR: (failed to query server|malformed reply packet from|reply verification for) \S+\(\w+\)`,
+		`;; ERROR: server replied with error '`,
+	))
 
 	// After damagedMessage, dig continues with the next one. Records may be missing or altered.
-	damagedMessage = lazy.Regexp(strings.Join([]string{
-		`^;; Warning: Message parser reports malformed message packet\.`,
-		`^;; Warning: Opcode mismatch: expected `,
-		`^;; Couldn't verify signature: `,
-	}, "|"))
+	damagedMessage = lazy.Regexp(startsWithAny(
+		`;; Warning: Message parser reports malformed message packet\.`,
+		`;; Warning: Opcode mismatch: expected `,
+		`;; Couldn't verify signature: `,
+	))
 
 	// digHeader repeats the arguments of dig.
 	digHeader = lazy.Regexp(`^; <<>> DiG `)
@@ -59,6 +59,10 @@ var (
 	// An error of kdig can also start in the middle of a record.
 	kdigWithinLine = lazy.Regexp(`.;; (WARNING|ERROR): `)
 )
+
+// startsWithAny returns a pattern for lines that start with one of the patterns. With an anchor in each alternative,
+// package regexp would try them at every position of every comment.
+func startsWithAny(patterns ...string) string { return "^(?:" + strings.Join(patterns, "|") + ")" }
 
 // dumpHeader is the first line that Format writes. Further comments are those of users.
 var dumpHeader = lazy.Regexp(`^; zone \S+, serial \d+\s*$`)
