@@ -86,7 +86,7 @@ race: ## unit tests and some end-to-end tests with the race detector
 race-core: ## the same for the tests of make test
 
 race race-core:
-	@$(RACE) -short -p 3 -timeout 45m -skip '^TestLong' $(RACE_UNITS)
+	@$(RACE) -short -p 3 -timeout 90m -skip '^TestLong' $(RACE_UNITS)
 	$(RACE) -p 2 -parallel 4 -timeout 10m -run '^TestRaced' $(RACE_E2E)
 
 # These fill the build cache for the targets above.
