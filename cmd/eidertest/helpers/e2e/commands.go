@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,12 +22,27 @@ import (
 	"github.com/eider-dns/eider/store/util/testenv"
 )
 
+// sendLines sends lines to a node's admin socket. If the node has just been started, it waits
+// until the socket is open.
+func sendLines(t *testing.T, n *eidertest.Node, lines ...string) (responses []string, err error) {
+	t.Helper()
+	testenv.Until(t, "node "+n.ID+" opens its admin socket", func() bool {
+		responses, err = n.Lines(lines...)
+		failure, isNetworkError := errors.AsType[*net.OpError](err)
+		return !isNetworkError || failure.Op != "dial" || !n.Running()
+	})
+	return responses, err
+}
+
 // WantLine sends a line to a node's admin socket and requires a response that starts with want.
 // Unless want is UNAVAILABLE, it retries during elections, which can happen at any time on a busy
 // host.
 func WantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 	t.Helper()
-	got, err := n.Line(line)
+	responses, err := sendLines(t, n, line)
+	require.NoError(t, err, "node %s, %q", n.ID, line)
+
+	got := responses[0]
 	if !strings.HasPrefix(want, "UNAVAILABLE") && strings.HasPrefix(got, "UNAVAILABLE: ") {
 		t.Logf("node %s, %q: %s", n.ID, line, got)
 		testenv.Until(t, "a leader", func() bool {
@@ -50,7 +66,7 @@ func WantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 	var got []string
 	testenv.Until(t, "a leader", func() bool {
 		var err error
-		got, err = n.Lines(lines...)
+		got, err = sendLines(t, n, lines...)
 		require.NoError(t, err)
 		return !slices.ContainsFunc(got, func(a string) bool { return strings.HasPrefix(a, "UNAVAILABLE") })
 	})
